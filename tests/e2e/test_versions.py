@@ -209,6 +209,12 @@ def test_the_index_of_a_write_across_groups_is_one_of_the_log(workspace: Workspa
     _run(node, f"get v --at {last - 1}", 1)
     _run(node, f"revert v {index} --undo")
     _holds(node, "v", {"k": "1", "other": "1"})
+    # The log cannot place an index of a group that is far ahead of its own.
+    _put(node, "far.k 1")
+    _run(node, "move-subtree far --to 2")
+    _run(node, "move-subtree far --to 1")
+    _says(_run(node, f"log v {_put(node, 'far.k 2')}"), "may begin too early or too late")
+    check_equal(_run(node, f"log v {last + 1000}").err, "")
 
 
 def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> None:

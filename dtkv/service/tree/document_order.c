@@ -75,8 +75,12 @@ void document_order_note_start (const document_log_t *log)
     if (self.index == 0 || self.index & PROTOCOL_STAMP_GIVEN) {
         return;
     }
-    if (s_place (&self, true) == DT_COMPACTED &&
-        dt_result_reason (self.result) == DT_REASON_FOREIGN_INDEX) {
+    const int code = s_place (&self, true);
+    // An index of another group may also be refused as one in this group's future.
+    const bool is_ahead = code == DT_CLIENT_REQ_ERROR && self.result &&
+                          protocol_index_is_far (self.index, self.result->index);
+    if (is_ahead ||
+        (code == DT_COMPACTED && dt_result_reason (self.result) == DT_REASON_FOREIGN_INDEX)) {
         service_note (log->caller,
                       "it is not known which writes of other groups came before index %" PRIu64
                       ", so the log may begin too early or too late",
