@@ -199,7 +199,7 @@ set (twins ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CUR
 add_test (NAME e2e_twins COMMAND ${twins} --stories --seed 0 --count 6)
 add_test (NAME twins_new_seeds COMMAND ${twins} --seconds 900)
 set_tests_properties (e2e_twins PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 COST 100)
-set_tests_properties (twins_new_seeds PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77)
+set_tests_properties (twins_new_seeds PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 COST 900)
 
 foreach (name e2e_nested_past nested_past_long)
     add_test (NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B
