@@ -59,7 +59,6 @@ struct raft_machine_host {
     uint64_t applied;               // last entry applied
     uint64_t sender;                // what talk.tell_sender was told last
     uint64_t applied_told;          // the group knows
-    bool stopped;                   // the machine cannot go on behind `applied`
     void (*grow_heap) (bool ahead); // As in the options.
     uint64_t loaded_bytes;          // Restored or replayed since the last rest or live entry.
     uint64_t mark_span;             // of cluster time, in which the last entry was; 0: not known
@@ -70,6 +69,7 @@ struct raft_machine_host {
     bool push_more;                 // now
     bool ending;                    // streams are to end
     bool mark_told;                 // the group knows the digest that was taken last
+    bool stopped;                   // the machine cannot go on behind `applied`
     net_requests_t **waiting;       // owned: one query each, for which it was too early
     size_t waiting_count;           //
     uint64_t asked_at;              // entry after which they were asked last

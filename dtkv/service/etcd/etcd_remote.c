@@ -496,6 +496,7 @@ static int s_send (s_exchange_t *self)
 int etcd_remote_call_many (etcd_remote_t *self, const ProtobufCMessage *const *requests,
                            size_t count, etcd_remote_answer_fn *each, void *context)
 {
+    dt_assert (count > 0);
     s_exchange_t exchange = {.owner = self, .easy = self->easy};
     for (size_t i = 0; i < count; i++) {
         s_add_message (&exchange, requests[i]);

@@ -58,7 +58,7 @@ const void *etcd_remote_answer (const etcd_remote_t *self);
 // Take over that answer, for protobuf_c_message_free_unpacked to free. NULL if the call has failed.
 void *etcd_remote_take_answer (etcd_remote_t *self);
 
-// Send many requests of one type in one stream, and lend each answer to a function.
+// Send one or more requests of one type in one stream, and lend each answer to a function.
 typedef void (etcd_remote_answer_fn) (void *context, const ProtobufCMessage *answer);
 int etcd_remote_call_many (etcd_remote_t *self, const ProtobufCMessage *const *requests,
                            size_t count, etcd_remote_answer_fn *each, void *context);
