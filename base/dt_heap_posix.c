@@ -55,6 +55,7 @@ void dt_heap_trim_thread (void)
 // The block is in use by others by now. None of these calls changes its content.
 static void *s_populate (void *block)
 {
+    pthread_detach (pthread_self ()); // In glibc, detaching a thread while it ends can crash.
     // Page by page, so that the process's memory map is never locked for long.
     for (size_t at = 0; at < AHEAD_BYTES; at += HUGE_PAGE_BYTES) {
         (void) madvise ((uint8_t *) block + at, HUGE_PAGE_BYTES, MADV_POPULATE_WRITE);
@@ -78,9 +79,7 @@ void dt_heap_grow (bool ahead)
         (void) madvise (block, AHEAD_BYTES, MADV_DONTNEED);
     } else if (!atomic_exchange (&s_populating, true)) {
         (void) madvise (block, AHEAD_BYTES, MADV_HUGEPAGE);
-        if (pthread_create (&thread, NULL, s_populate, block) == 0) {
-            pthread_detach (thread);
-        } else {
+        if (pthread_create (&thread, NULL, s_populate, block) != 0) {
             atomic_store (&s_populating, false);
         }
     }

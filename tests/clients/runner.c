@@ -257,6 +257,7 @@ static int s_call (call_t *self)
 
 static void *s_on_line (void *line)
 {
+    pthread_detach (pthread_self ()); // In glibc, detaching a thread while it ends can crash.
     call_t self = {.request = line, .gives = json_object ()};
     int code = s_call (&self);
     json_t *answer = json_object ();
@@ -302,7 +303,6 @@ int main (void)
             perror ("runner: no thread for a call");
             return 1;
         }
-        pthread_detach (thread);
     }
     pthread_mutex_lock (&s_mutex);
     while (s_calls) {
