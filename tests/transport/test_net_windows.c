@@ -197,6 +197,21 @@ START_TEST (a_slow_log_is_kept_busy_with_less_than_a_second_of_bytes)
 }
 END_TEST
 
+START_TEST (a_link_that_has_become_slow_is_noticed_before_its_backlog_is_answered)
+{
+    enum { EACH_MS = 100, BYTES = 100000, BACKLOG = 32 };
+    net_backlog_t backlog = {.bytes = (uint64_t) BACKLOG * BYTES, .owners = 1};
+    backlog.limit = backlog.bytes;
+    net_backlog_time (&backlog, 0);
+    for (int64_t now_ms = EACH_MS; now_ms <= (int64_t) BACKLOG * EACH_MS; now_ms += EACH_MS) {
+        net_backlog_answered (&backlog, BYTES, now_ms * 1000000);
+        backlog.bytes += net_backlog_has_room (&backlog, backlog.bytes) ? BYTES : 0;
+        net_backlog_time (&backlog, now_ms * 1000000);
+    }
+    ck_assert_uint_le (backlog.bytes / BYTES * EACH_MS, 1000);
+}
+END_TEST
+
 START_TEST (a_long_fat_link_is_full_after_two_round_trips)
 {
     uint64_t most;
@@ -266,6 +281,7 @@ int main (void)
     tcase_add_test (facts, held_bytes_are_limited_but_no_owner_is_locked_out);
     tcase_add_test (facts, upkeep_passes_held_work_but_only_renewals_overtake_their_own_connection);
     tcase_add_test (facts, a_slow_log_is_kept_busy_with_less_than_a_second_of_bytes);
+    tcase_add_test (facts, a_link_that_has_become_slow_is_noticed_before_its_backlog_is_answered);
     tcase_add_test (facts, a_long_fat_link_is_full_after_two_round_trips);
     tcase_add_loop_test (
         facts, a_full_backlog_lets_other_owners_and_small_writes_of_other_connections_pass, 0, 2);

@@ -2,7 +2,7 @@
 
 #include "base/dt_assert.h"
 
-enum { MS_NS = 1000000 };
+enum { MS_NS = 1000000, OVERDUE_MS = 2 * NET_BACKLOG_MS };
 
 bool net_backlog_has_room (const net_backlog_t *self, uint64_t own_bytes)
 {
@@ -28,10 +28,12 @@ void net_backlog_answered (net_backlog_t *self, uint64_t bytes, int64_t now_ns)
     dt_assert (self->bytes >= bytes);
     self->bytes -= bytes;
     self->done_bytes += bytes;
-    if (self->timed_bytes == 0 || self->done_bytes < self->timed_bytes) {
+    const uint64_t taken_ms = 1 + (uint64_t) (now_ns - self->timed_ns) / MS_NS;
+    // If the link has become slower, each answer would let in another write until the measurement ends.
+    const bool is_overdue = taken_ms > OVERDUE_MS;
+    if (self->timed_bytes == 0 || (self->done_bytes < self->timed_bytes && !is_overdue)) {
         return;
     }
-    const uint64_t taken_ms = 1 + (uint64_t) (now_ns - self->timed_ns) / MS_NS;
     const uint64_t carried = self->done_bytes * NET_BACKLOG_MS / taken_ms;
     const uint64_t before = net_backlog_limit (self);
     if (taken_ms > NET_BACKLOG_MS) {
