@@ -9,6 +9,8 @@ import { ownFile } from './bundle.js';
 /** A take that has a token. `until` is its job timeout, by Date.now, for the `started` offsets. @typedef {{ path: string, token: number, lease: number, until: number, started: (number | bigint)[] }} Lease */
 
 export class Renewer {
+  /** @type {Promise<void> | undefined} */ starting; // until the thread has loaded its code; never rejects
+  #hasStarted = () => {};
   #client;
   #settings;
   #keys;
@@ -30,6 +32,7 @@ export class Renewer {
 
   close() {
     this.#isOver = true;
+    this.#hasStarted();
     this.#thread?.postMessage({ closes: true });
     this.#thread = undefined;
   }
@@ -45,7 +48,14 @@ export class Renewer {
       const thread = (this.#thread = new Thread(file, { workerData, execArgv: [] }));
       thread.on('error', fail);
       thread.on('message', () => thread.postMessage({ isAwake: true, key: this.#keys?.key }));
-      thread.unref();
+      this.starting = new Promise((resolve) => {
+        this.#hasStarted = () => {
+          this.starting = undefined;
+          thread.unref();
+          resolve();
+        };
+      });
+      thread.once('message', this.#hasStarted);
     } catch (error) {
       fail(error);
     }

@@ -2,8 +2,10 @@
 
 import { clearInterval, setInterval } from 'node:timers';
 import { parentPort, workerData } from 'node:worker_threads';
+import { Client } from './client.js';
+import { FAIL, SETTLE, TAKE_EXTEND } from './protocol.js';
+import { encode } from './wire.js';
 
-/** @import { Client } from './client.js' */
 /** @import { Lease } from './renewer.js' */
 
 const LOOK_MS = 100;
@@ -11,23 +13,18 @@ const BLOCKED = 'the job timeout has passed while a handler blocked the event lo
 
 const port = /** @type {import('node:worker_threads').MessagePort} */ (parentPort);
 /** @type {Map<number, Lease & { due: number }>} */ const leases = new Map();
-/** @type {Promise<Client> | undefined} */ let client;
+/** @type {Client | undefined} */ let client;
 let { key } = workerData;
 let askedAt = Infinity; // of the question that has no answer yet
 
-async function connect() {
-  const { Client } = await import('./client.js');
+function connect() {
   const keys = key && { key, reload: () => void (keys.key = key) };
   return new Client(workerData.addresses, { ...workerData, keys, lost: () => {} });
 }
 
 /** The store learns of a lost job by itself, once its loop runs again. @param {Lease} take */
 async function keep({ path, token, lease, until, started }) {
-  const [{ TAKE_EXTEND, SETTLE, FAIL }, { encode }, connected] = await Promise.all([
-    import('./protocol.js'),
-    import('./wire.js'),
-    (client ??= connect()),
-  ]);
+  const connected = (client ??= connect());
   const send = (/** @type {number} */ operation, /** @type {unknown[]} */ rest) => {
     const body = encode([path, token, ...rest]);
     const request = { operation, body, paths: [path], write: true, timeout: lease / 2 };
@@ -65,7 +62,7 @@ port.on('message', async (message) => {
   if (message.closes) {
     clearInterval(timer);
     port.close();
-    await (await client)?.close();
+    await client?.close();
   } else if (message.isAwake) {
     [askedAt, key] = [Infinity, message.key];
   } else if (message.lease) {
@@ -74,3 +71,4 @@ port.on('message', async (message) => {
     leases.delete(message.id);
   }
 });
+port.postMessage(null); // The first question says that the thread has started.

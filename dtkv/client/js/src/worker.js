@@ -324,6 +324,9 @@ export class Worker extends ClosingIterator {
     for (;;) {
       const take = await this.#supply.find(signal);
       if (!take) this.stop();
+      // On a busy machine, the renewer may need longer to start than a lease lasts.
+      const starting = take && this.#place.renewer?.starting;
+      if (starting) await unlessAborted(starting, signal);
       signal.throwIfAborted();
       if (!take || take.spent) continue;
       this.#take = take;

@@ -1,4 +1,4 @@
-// The renewer's thread, beside a client that loses its first request.
+// The renewer's thread: its start, and its work beside a client that loses its first request.
 
 import assert from 'node:assert/strict';
 import { on } from 'node:events';
@@ -8,9 +8,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 
+import { Renewer } from '../src/renewer.js';
+import { Source } from '../src/source.js';
+import { Worker as QueueWorker } from '../src/worker.js';
+
 const STAND_INS = {
   'package.json': '{"type": "module"}',
-  'protocol.js': '',
+  'protocol.js': 'export const [FAIL, SETTLE, TAKE_EXTEND] = [];',
   'wire.js': 'export const encode = (body) => body;',
   'client.js': `
     import { parentPort } from 'node:worker_threads';
@@ -41,4 +45,18 @@ test('the failure of a blocked job is sent until it is answered', async () => {
     rmSync(folder, { recursive: true });
   }
   assert.deepEqual([...failed], [7, 8]);
+});
+
+test('no job starts before the thread has started', async (t) => {
+  const client = { now: 0, core: { warn: assert.fail } };
+  const renewer = Reflect.construct(Renewer, [client, { ttl: 60000 }]);
+  t.after(() => renewer.close());
+  t.mock.method(Source.prototype, 'find', async () => {
+    renewer.note(0, { path: 'q', lease: 60000, until: Infinity, started: [] });
+    assert.ok(renewer.starting);
+    return { start: () => [renewer.starting ? 'too early' : 'in time'] };
+  });
+  const place = { client, renewer, loops: new Set() };
+  const worker = Reflect.construct(QueueWorker, [place, ['q'], { handleSignals: false }]);
+  assert.equal((await worker.next()).value, 'in time');
 });
