@@ -410,6 +410,7 @@ config_jq_t *config_jq_new (const char *text, config_error_t *error)
     config_jq_t *self = dt_zalloc (1, sizeof *self);
     self->state = jq_init ();
     self->message = jv_null ();
+    jq_set_nomem_handler (self->state, NULL, NULL); // jq_init leaves it uninitialised.
     jq_set_error_cb (self->state, s_on_error, self);
     jq_set_debug_cb (self->state, s_on_debug, self);
     jq_set_input_cb (self->state, s_on_input, self);
