@@ -109,7 +109,11 @@ def main() -> None:
                 with starting:
                     if self.workspace not in sharders:
                         sharders[self.workspace] = start(self.workspace)
-                sharders[self.workspace].mount_all()
+                sharder = sharders[self.workspace]
+                sharder.mount_all()
+                if "move-subtree" in arguments:  # It would be refused during a move of ours.
+                    with sharder.moving:
+                        return ctl(self, *arguments, **options)
             return ctl(self, *arguments, **options)
 
         return run
