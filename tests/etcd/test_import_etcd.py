@@ -86,6 +86,18 @@ def test_a_side_may_go_away_meanwhile(workspace: Workspace) -> None:
         same(source, copy)
 
 
+def test_a_side_may_pause_for_longer_than_the_timeout(workspace: Workspace) -> None:
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    source.ctl("put", "k", "1")
+    errors = begin(workspace, source, copy, "--timeout", "2s").stderr
+    assert errors and source.process
+    source.process.send_signal(signal.SIGSTOP)
+    until(lambda: b"trying again" in errors.readline(), "it says who is missing")
+    source.process.send_signal(signal.SIGCONT)
+    source.ctl("put", "k", "2")
+    same(source, copy)
+
+
 def test_what_cannot_be_is_refused_before_anything_is_written(workspace: Workspace) -> None:
     source = Etcd(workspace, "old").start()
     source.ctl("put", "k", "1")

@@ -433,8 +433,15 @@ static int s_end_call (s_exchange_t *self, CURLcode outcome)
 {
     etcd_remote_t *owner = self->owner;
     owner->curl.multi_remove_handle (owner->multi, self->easy);
-    owner->connected = self->status != S_NO_STATUS;
-    return s_outcome (self, outcome);
+    const int code = s_outcome (self, outcome);
+    owner->connected = code != ETCD_REMOTE_UNAVAILABLE;
+    if (!owner->connected) {
+        // libcurl keeps a connection even after a timeout. Close it, because the next call begins
+        // HTTP/2 anew (see s_http_version).
+        owner->curl.multi_cleanup (owner->multi);
+        owner->multi = owner->curl.multi_init ();
+    }
+    return code;
 }
 
 static int s_perform (s_exchange_t *self)
