@@ -437,7 +437,7 @@ static int s_end_call (s_exchange_t *self, CURLcode outcome)
     owner->connected = code != ETCD_REMOTE_UNAVAILABLE;
     if (!owner->connected) {
         // libcurl keeps a connection even after a timeout. Close it, because the next call begins
-        // HTTP/2 anew (see s_http_version).
+        // HTTP/2 again (see s_http_version).
         owner->curl.multi_cleanup (owner->multi);
         owner->multi = owner->curl.multi_init ();
     }
