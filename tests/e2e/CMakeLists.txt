@@ -225,6 +225,7 @@ foreach (name dtctl_typed import_export)
 endforeach ()
 sharded_test (types test_a_restore_unmasks_nothing test_the_page_learns_which_messages_of_a_feed_are_secret)
 sharded_test (queues_http --except
+    test_metrics_count_unfinished_messages_in_a_mounted_group # It places its own mount point.
     test_rates_ages_and_cancellations_survive_a_restart) # It reads the metrics of group 1.
 sharded_test (dtctl_programs --except
     test_a_watch_survives_an_endless_or_huge_expression # It waits for the limit, and groups do not matter.
