@@ -8,13 +8,17 @@ import { ownFile } from './bundle.js';
 
 /** A take that has a token. `until` is its job timeout, by Date.now, for the `started` offsets. @typedef {{ path: string, token: number, lease: number, until: number, started: (number | bigint)[] }} Lease */
 
+/** On a busy machine, the thread may need much of such a lease to connect, so it does that in advance. */
+const SHORT_LEASE_MS = 10000;
+
 export class Renewer {
-  /** @type {Promise<void> | undefined} */ starting; // until the thread has loaded its code; never rejects
+  /** @type {Promise<void> | undefined} */ starting; // until the thread is ready for all leases so far; never rejects
   #hasStarted = () => {};
   #client;
   #settings;
   #keys;
   /** @type {Thread | undefined} */ #thread;
+  #hasShortLeases = false;
   #isOver = false;
 
   /** @param {Client} client @param {{ addresses: string[], group?: number, ttl: number }} settings @param {KeySource} [keys] */
@@ -26,7 +30,7 @@ export class Renewer {
 
   /** Without a lease, the take is forgotten. @param {number} id of a take @param {Lease} [lease] */
   note(id, lease) {
-    if (lease && !this.#thread && !this.#isOver) this.#start();
+    if (lease && !this.#isOver) this.#prepare(lease.lease <= SHORT_LEASE_MS);
     this.#thread?.postMessage({ id, lease });
   }
 
@@ -35,6 +39,21 @@ export class Renewer {
     this.#hasStarted();
     this.#thread?.postMessage({ closes: true });
     this.#thread = undefined;
+  }
+
+  /** @param {boolean} isShort */
+  #prepare(isShort) {
+    if (this.#thread && (this.#hasShortLeases || !isShort)) return;
+    this.#hasShortLeases = isShort;
+    this.starting ??= new Promise((resolve) => {
+      this.#hasStarted = () => {
+        this.starting = undefined;
+        this.#thread?.unref();
+        resolve();
+      };
+    });
+    if (!this.#thread) this.#start();
+    this.#thread?.postMessage({ prepares: true, isShort });
   }
 
   #start() {
@@ -47,15 +66,10 @@ export class Renewer {
       const file = ownFile('renewer_thread.js');
       const thread = (this.#thread = new Thread(file, { workerData, execArgv: [] }));
       thread.on('error', fail);
-      thread.on('message', () => thread.postMessage({ isAwake: true, key: this.#keys?.key }));
-      this.starting = new Promise((resolve) => {
-        this.#hasStarted = () => {
-          this.starting = undefined;
-          thread.unref();
-          resolve();
-        };
+      thread.on('message', (prepared) => {
+        if (!prepared) thread.postMessage({ isAwake: true, key: this.#keys?.key });
+        else if (prepared.isShort === this.#hasShortLeases) this.#hasStarted();
       });
-      thread.once('message', this.#hasStarted);
     } catch (error) {
       fail(error);
     }

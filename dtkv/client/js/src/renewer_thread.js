@@ -1,6 +1,8 @@
-// The thread of renewer.js. It keeps asking whether the event loop runs, and connects only when that is not so.
+// The thread of renewer.js. It keeps asking whether the event loop runs, and extends leases when that is not so.
+// It connects only then, unless a lease is short.
 
 import { clearInterval, setInterval } from 'node:timers';
+import { setTimeout } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Client } from './client.js';
 import { FAIL, SETTLE, TAKE_EXTEND } from './protocol.js';
@@ -9,6 +11,7 @@ import { encode } from './wire.js';
 /** @import { Lease } from './renewer.js' */
 
 const LOOK_MS = 100;
+const CONNECT_MS = 10000; // the first job waits no longer for the connection
 const BLOCKED = 'the job timeout has passed while a handler blocked the event loop';
 
 const port = /** @type {import('node:worker_threads').MessagePort} */ (parentPort);
@@ -63,6 +66,12 @@ port.on('message', async (message) => {
     clearInterval(timer);
     port.close();
     await client?.close();
+  } else if (message.prepares) {
+    if (message.isShort) {
+      client ??= connect();
+      await Promise.race([client.ready, setTimeout(CONNECT_MS, undefined, { ref: false })]);
+    }
+    port.postMessage(message);
   } else if (message.isAwake) {
     [askedAt, key] = [Infinity, message.key];
   } else if (message.lease) {
@@ -71,4 +80,3 @@ port.on('message', async (message) => {
     leases.delete(message.id);
   }
 });
-port.postMessage(null); // The first question says that the thread has started.

@@ -20,6 +20,9 @@ const STAND_INS = {
     import { parentPort } from 'node:worker_threads';
     let count = 0;
     export class Client {
+      get ready() {
+        return new Promise(setImmediate).then(() => parentPort.postMessage('connected'));
+      }
       async request({ body }) {
         if (count++ === 0) throw new Error('timed out');
         parentPort.postMessage(body);
@@ -28,28 +31,44 @@ const STAND_INS = {
     }`,
 };
 
-test('the failure of a blocked job is sent until it is answered', async () => {
+/** @param {import('node:test').TestContext} t */
+function startThread(t) {
   const folder = mkdtempSync(join(tmpdir(), 'renewer-'));
   const file = join(folder, 'renewer_thread.js');
   cpSync(new URL('../src/renewer_thread.js', import.meta.url), file);
   for (const [name, text] of Object.entries(STAND_INS)) writeFileSync(join(folder, name), text);
   const thread = new Worker(file, { workerData: { ttl: 6 } });
-  thread.postMessage({ id: 0, lease: { path: 'q', lease: 6, until: 0, started: [7, 8] } });
-  const failed = new Set();
-  try {
-    for await (const [body] of on(thread, 'message')) {
-      if (body && failed.add(body[3]).has(8)) break;
-    }
-  } finally {
+  t.after(async () => {
     await thread.terminate();
     rmSync(folder, { recursive: true });
+  });
+  return thread;
+}
+
+test('the failure of a blocked job is sent until it is answered', async (t) => {
+  const thread = startThread(t);
+  thread.postMessage({ id: 0, lease: { path: 'q', lease: 6, until: 0, started: [7, 8] } });
+  const failed = new Set();
+  for await (const [body] of on(thread, 'message')) {
+    if (body && failed.add(body[3]).has(8)) break;
   }
   assert.deepEqual([...failed], [7, 8]);
 });
 
+test('the thread connects in advance for a short lease, and only then', async (t) => {
+  const thread = startThread(t);
+  for (const isShort of [false, true]) thread.postMessage({ prepares: true, isShort });
+  const events = [];
+  for await (const [message] of on(thread, 'message')) {
+    events.push(message.isShort ?? message);
+    if (message.isShort) break;
+  }
+  assert.deepEqual(events, [false, 'connected', true]);
+});
+
 test('no job starts before the thread has started', async (t) => {
   const client = { now: 0, core: { warn: assert.fail } };
-  const renewer = Reflect.construct(Renewer, [client, { ttl: 60000 }]);
+  const renewer = Reflect.construct(Renewer, [client, { addresses: [], ttl: 60000 }]);
   t.after(() => renewer.close());
   t.mock.method(Source.prototype, 'find', async () => {
     renewer.note(0, { path: 'q', lease: 60000, until: Infinity, started: [] });
@@ -59,4 +78,8 @@ test('no job starts before the thread has started', async (t) => {
   const place = { client, renewer, loops: new Set() };
   const worker = Reflect.construct(QueueWorker, [place, ['q'], { handleSignals: false }]);
   assert.equal((await worker.next()).value, 'in time');
+  renewer.note(1, { path: 'q', lease: 60000, until: Infinity, started: [] });
+  assert.equal(renewer.starting, undefined);
+  renewer.note(2, { path: 'q', lease: 10000, until: Infinity, started: [] });
+  assert.ok(renewer.starting, 'the first short lease waits for the connection');
 });
