@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -44,6 +45,7 @@ struct zmq_census_meter {
     zmq_census_meter_t *next;
     struct {
         uint32_t number;      // From the route.
+        int fd;               // Of that connection; it may be closed or reused at any time.
         s_counter_t *counter; // NULL if the slot is free.
     } slots[METER_SLOTS];
 };
@@ -121,6 +123,17 @@ static uint32_t s_number (const transport_route_t *route)
     return number;
 }
 
+// Note that the descriptor has this connection. But libzmq also hands out frames of a connection that
+// has ended, and the census does not look at such a descriptor again.
+static void s_occupy (s_counter_t *counter, int fd, unsigned number)
+{
+    struct stat status;
+    if (atomic_exchange (&counter->number, number) != number &&
+        (fstat (fd, &status) != 0 || !S_ISSOCK (status.st_mode))) {
+        (void) atomic_compare_exchange_strong (&counter->number, &number, 0);
+    }
+}
+
 transport_presence_t zmq_census_presence (zmq_census_meter_t *meter, const transport_route_t *route)
 {
     const uint32_t number = s_number (route);
@@ -129,7 +142,7 @@ transport_presence_t zmq_census_presence (zmq_census_meter_t *meter, const trans
         return (transport_presence_t){0};
     }
     // A late frame of the descriptor's previous connection may have replaced the number.
-    atomic_store (&meter->slots[at].counter->number, number);
+    s_occupy (meter->slots[at].counter, meter->slots[at].fd, number);
     return (transport_presence_t){&meter->slots[at].counter->number, number};
 }
 
@@ -151,14 +164,16 @@ void zmq_census_report (zmq_census_meter_t *meter, const transport_route_t *rout
     const uint32_t at = __builtin_bswap32 (number) % METER_SLOTS;
     s_counter_t *counter = meter->slots[at].counter;
     if (!is_numbered || !counter || meter->slots[at].number != number) {
-        counter = s_counter (meter->census, zmq_msg_get (frame, ZMQ_SRCFD));
+        const int fd = zmq_msg_get (frame, ZMQ_SRCFD);
+        counter = s_counter (meter->census, fd);
         if (!counter) {
             return;
         }
         atomic_store (&counter->who, who);
-        atomic_store (&counter->number, number);
+        s_occupy (counter, fd, number);
         if (is_numbered) {
             meter->slots[at].number = number;
+            meter->slots[at].fd = fd;
             meter->slots[at].counter = counter;
         }
     }
