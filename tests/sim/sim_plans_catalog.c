@@ -183,6 +183,21 @@ static void s_note_lost_steps (sim_plans_t *self, const cluster_catalog_t *rebui
     }
 }
 
+// A step may end before its node can be told to delete the replica. That record can be lost too.
+static void s_note_lost_leftovers (sim_plans_t *self, const cluster_catalog_t *rebuilt)
+{
+    for (size_t i = 0; i < self->newest.groups_count; i++) {
+        const cluster_group_t *before = &self->newest.groups[i];
+        const cluster_group_t *after = cluster_catalog_group (rebuilt, before->id);
+        for (uint32_t k = 0; k < before->leftovers.count; k++) {
+            uint32_t id = before->leftovers.ids[k];
+            if (!after || !cluster_ids_has (&after->leftovers, id)) {
+                self->groups[before->id - 1].forgotten |= sim_nodes_of (id);
+            }
+        }
+    }
+}
+
 static void s_see_catalog (sim_plans_t *self, const cluster_catalog_t *catalog)
 {
     const cluster_catalog_t *before = &self->newest;
@@ -191,6 +206,7 @@ static void s_see_catalog (sim_plans_t *self, const cluster_catalog_t *catalog)
         sim_say (self, "generation %u of the catalog, in group %u", catalog->generation,
                  catalog->group.id);
         s_note_lost_steps (self, catalog);
+        s_note_lost_leftovers (self, catalog);
         self->totals->rebuilds += before->generation != 0;
     }
     s_see_nodes (self, catalog);

@@ -39,6 +39,7 @@ typedef struct {
     sim_nodes_t by_hand;       // The operator's own commands may have left a replica on these.
     int64_t by_hand_ns;        // The last time that such a command may have taken effect.
     bool has_lost_step;        // A rebuilt catalog knows nothing of a step that had begun on it.
+    sim_nodes_t forgotten;     // A rebuilt catalog does not list the replicas left on these.
     sim_nodes_t founders;      // The first voters. Empty until the operator creates the group.
     sim_cluster_check_t *raft; // Owned. Only for a catalog group; the world checks the others.
 } sim_plans_group_t;

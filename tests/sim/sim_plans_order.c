@@ -52,8 +52,8 @@ static bool s_plans_have_ended (const sim_plans_t *self, char *why)
 static bool s_has_no_orphan (const sim_plans_t *self, const sim_plans_group_t *group,
                              sim_nodes_t members, char *why)
 {
-    sim_nodes_t orphans = group->hosts & ~members & ~group->by_hand & ~sim_plans_lost (self) &
-                          ~sim_plans_in_state (self, CLUSTER_NODE_REMOVED);
+    sim_nodes_t orphans = group->hosts & ~members & ~group->by_hand & ~group->forgotten &
+                          ~sim_plans_lost (self) & ~sim_plans_in_state (self, CLUSTER_NODE_REMOVED);
     for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
         orphans &= self->nodes[id].generation == 0 ? ~sim_nodes_of (id) : orphans;
     }
