@@ -447,5 +447,16 @@ def test_a_node_that_nobody_answers_reports_that_its_rules_are_stale(
     until(lambda: not ask("status").record()["rules_stale"], "an answer ends it", period_s=0.5)
 
 
+def test_a_node_without_groups_accepts_one_while_its_referral_leads_nowhere(workspace):
+    guarded = Guarded(workspace, spare=1)
+    start_joiner(guarded, "none")
+    own = f"2={guarded.cluster.peer[2]},{guarded.cluster.service[2]}"
+    guarded.cluster.nodes[1].pause()
+    add = ("group", "add", "2", "--dry-run", "--voters", "2", "--node", own)
+    shown = guarded.ask_locally(2, "--timeout", "1s", *add).text
+    guarded.cluster.nodes[1].resume()
+    check_equal(shown.split(), "group 2 node 2 can take it".split())
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -88,7 +88,11 @@ int dtctl_nodes_begin_with (dtctl_nodes_t *self, dtctl_t *ctl, uint32_t group, d
     admin_work_t own = dtctl_nodes_work (&self->caller.base, ctl->group);
     dt_result_t *result = NULL;
     const int code = admin_work_read (&own, ADMIN_WORK_ANY, config, &result);
-    const bool has_none = code == DT_UNKNOWN_GROUP && dtctl_args_has (&ctl->args, "node");
+    // A node without groups refers the request to another node. If that one cannot be asked, the time
+    // may run out before the refusal is repeated.
+    const bool is_unknown = code == DT_UNKNOWN_GROUP ||
+                            (code == DT_TIMEOUT && dt_client_groups (ctl->client, NULL, 0) == 0);
+    const bool has_none = is_unknown && dtctl_args_has (&ctl->args, "node");
     rc = admin_work_finish (&own, "group get", has_none ? DT_SUCCESS : code, &result);
     if (rc == 0) {
         admin_roster_add_members (&self->roster, config);
