@@ -4,6 +4,7 @@ DT_TOPIC_MIB sets how much each test publishes. The replacement needs four times
 """
 
 import contextlib
+import fnmatch
 import os
 import re
 import shutil
@@ -27,9 +28,10 @@ WAIT_S = 60 + MIB // 5
 
 def _bytes(node: Node, pattern: str = "*.msg") -> int:
     total = 0
-    for path in Path(node.data_dir).rglob(pattern):
-        with contextlib.suppress(FileNotFoundError):
-            total += path.stat().st_size
+    for folder, _, names in os.walk(node.data_dir):  # rglob fails if the node removes a folder.
+        for name in fnmatch.filter(names, pattern):
+            with contextlib.suppress(FileNotFoundError):
+                total += Path(folder, name).stat().st_size
     return total
 
 
