@@ -198,7 +198,9 @@ static const char *s_group_lacks_rest (const sim_all_t *self, uint32_t group_id)
     }
     for (const sim_cluster_node_t *node = cluster->nodes;
          node < cluster->nodes + cluster->nodes_count; node++) {
-        if (raft_config_is_member (&raft_core_config (leader)->config, node->id) &&
+        // A sole voter needs no revival, so its observers stay members while their nodes are lost.
+        const bool is_lost = node->is_left_out && !node->node;
+        if (!is_lost && raft_config_is_member (&raft_core_config (leader)->config, node->id) &&
             (!sim_cluster_node_core (node, group_id) ||
              dtkv_store_log_index (sim_node_store (node->node, group_id)) <
                  sim_ledger_last (&self->groups[group_id - 1].ledger))) {
