@@ -195,10 +195,14 @@ static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
         return dtkv_refuse (self->why, DTKV_BUSY,
                             "the session owns keys that are being moved; try again");
     }
-    if (dtkv_store_may_have_guests (self, session)) {
+    const uint64_t id = session->id;
+    const bool may_have_guests = dtkv_store_needs_survey (self, id);
+    dtkv_store_end_session (self, entry, session);
+    // The survey also waits for keys whose removal is delayed.
+    if (may_have_guests ||
+        (self->agreed.has_level_11 && dtkv_sessions_find (&self->sessions, id, 0))) {
         self->obstacle = RAFT_OBSTACLE_SESSION;
     }
-    dtkv_store_end_session (self, entry, session);
     return DTKV_SUCCESS;
 }
 

@@ -440,6 +440,8 @@ int dtkv_store_survey (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_c
     msgpack_write_uint (list, original ? opened : 0);
     s_list_groups (&self->tree.mounts, list);
     int code = is_home && !closes ? s_read_as (self, step, step->session_id, reply) : 0;
+    bool is_delayed =
+        closes && is_home && !original && dtkv_sessions_find (&self->sessions, step->session_id, 0);
     dt_buffer_t found = {0};
     dtkv_store_find_guests (&self->sessions, step->home, step->session_id, &found);
     const uint64_t *ids = (const void *) found.data;
@@ -450,11 +452,13 @@ int dtkv_store_survey (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_c
         if (!closes && home_opened == opened) {
             // It also fails if the guest has just ended.
             code = s_read_as (self, step, guest->id, reply) == DTKV_BUSY ? DTKV_BUSY : 0;
-        } else if (closes && home_opened != opened && home_opened < since &&
-                   !dtkv_guest_is_needed (self->tree.migration->mover, guest)) {
-            dtkv_store_end_session (self, entry, guest);
+        } else if (closes && home_opened != opened && home_opened < since) {
+            if (!dtkv_guest_is_needed (self->tree.migration->mover, guest)) {
+                dtkv_store_end_session (self, entry, guest);
+            }
+            is_delayed |= dtkv_sessions_find (&self->sessions, ids[i], 0) != NULL;
         }
     }
     dt_buffer_deinit (&found);
-    return code;
+    return is_delayed ? DTKV_BUSY : code;
 }

@@ -66,7 +66,8 @@ bool dtkv_store_needs_survey (const dtkv_store_t *self, uint64_t session_id);
 //
 // `list` gets the index at which the session was opened, if this is its home and it is open, and otherwise
 // 0. The groups that this one mounts follow. For a read, `reply` gets the home's reply, and then the
-// reply for each guest. Returns the code of the home's read, or 0.
+// reply for each guest. Returns the code of the home's read, or 0. A close returns DTKV_BUSY while a
+// move or a hold delays the removal of keys.
 int dtkv_store_survey (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_cross_step_t *step,
                        dt_buffer_t *list, dt_buffer_t *reply);
 

@@ -4,6 +4,8 @@
 // So permissions have to be checked before the home closes. The flags of the step tell how far that is:
 //
 //     CHECKS, in all groups, once or more --> CLOSES, in the home --> neither, in all groups
+//
+// The last round is repeated at each tick while a move or a hold delays the removal of keys.
 
 #include "dtkv/crossing/cross_survey.h"
 
@@ -46,6 +48,7 @@ struct cross_survey {
     uint64_t index;     // At which the home has closed the session, or has refused to.
     uint32_t unchecked; // A group that could not check its keys; or 0.
     bool is_denied;
+    bool is_delayed; // A group in this round still has keys of the closed session.
 
     // Of a read.
     uint64_t session[4]; // As session_get shows it. The last number is how much it owns.
@@ -200,6 +203,7 @@ static void s_begin_round (cross_survey_t *self, uint64_t flags)
     self->step.needs = flags & DTKV_CROSS_CLOSES ? RAFT_ROOM_REMOVALS : RAFT_ROOM_NONE;
     self->mounts_before = self->mounts;
     self->mounts = 0;
+    self->is_delayed = false;
     dt_buffer_clear (&self->groups);
     s_ask (self, (uint32_t) self->step.home);
 }
@@ -292,6 +296,7 @@ static void s_on_surveyed (cross_survey_t *self, const cross_heard_t *heard)
     const bool is_left_out = heard->group != self->step.home &&
                              (rc == DT_ERR_UNKNOWN_OPERATION || rc == -DTKV_CLIENT_REQ_ERROR);
     if (heard->verdict) {
+        self->is_delayed |= s_closes (self) && heard->reply->code == DTKV_BUSY;
         s_on_verdict (self, heard);
     } else if (!s_closes (self) && !is_left_out &&
                !port->is_abandoned (port->argument, heard->group)) {
@@ -316,7 +321,7 @@ static void s_on_heard (void *argument, const cross_heard_t *heard)
     } else {
         s_on_surveyed (self, heard);
     }
-    if (--self->awaited > 0) {
+    if (--self->awaited > 0 || (self->is_delayed && !self->is_answered)) {
         return;
     }
     if (s_closes (self)) {
@@ -355,11 +360,17 @@ void cross_surveys_add (cross_surveys_t *self, net_requests_t *request, bool is_
 
 void cross_surveys_tick (cross_surveys_t *self, int64_t now_ns)
 {
-    for (cross_survey_t *survey = self->first; survey; survey = survey->next) {
+    for (cross_survey_t *survey = self->first, *next; survey; survey = next) {
+        next = survey->next;
         if (now_ns + CROSS_TICK_NS >= survey->request->deadline_ns ||
             (s_has_closed (survey) && ++survey->ticks >= CLOSE_TICKS)) {
             s_give_up (survey, DT_ERR_BUSY,
                        "a group in which the session may own keys does not answer; try again");
+        }
+        if (survey->awaited == 0 && survey->is_answered) {
+            s_free (survey);
+        } else if (survey->awaited == 0) {
+            s_begin_round (survey, 0);
         }
     }
 }

@@ -4,6 +4,8 @@
 import os
 import signal
 import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import lib
 from cluster import Load
@@ -259,6 +261,26 @@ def test_a_session_stays_valid_wherever_its_keys_move(workspace):
     until(lambda: owner() == int(session), "the session has its key back", WAIT_S)
     world.do("session", "close", session)
     world.do("get", "app.deep.key", code=NOT_FOUND)
+
+
+def test_a_close_during_a_switch_returns_once_the_keys_are_gone(workspace):
+    world = Single(workspace, 2, 3)
+    world.do("mkdir", "app")
+
+    def move():
+        for group in (2, 3, "parent") * 12:
+            world.do("move-subtree", "app", "--to", group)
+
+    with ThreadPoolExecutor(1) as pool:
+        moving = pool.submit(move)
+        while not moving.done():
+            session = world.do("session", "open", "--ttl", "1h").text.strip()
+            world.do("put", f"app.{session}", "x", "--attach", session)
+            start = time.monotonic()
+            world.do("session", "close", session)
+            if time.monotonic() - start < 0.9:  # After a second, it stops waiting.
+                world.do("get", f"app.{session}", code=NOT_FOUND)
+        moving.result()
 
 
 def test_a_move_that_would_leave_a_mount_point_behind_is_refused(workspace):
