@@ -7,6 +7,13 @@
 #include "tests/run_suite.h"
 #include "transport/zmq_census.h"
 
+// libzmq is not instrumented, so ThreadSanitizer cannot see how it synchronizes its threads.
+const char *__tsan_default_options (void);
+const char *__tsan_default_options (void)
+{
+    return "ignore_noninstrumented_modules=1";
+}
+
 START_TEST (a_frame_counts_as_presence_only_while_its_connection_is_open)
 {
     const bool is_late = _i;
