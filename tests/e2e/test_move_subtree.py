@@ -271,6 +271,7 @@ def test_a_close_during_a_switch_returns_once_the_keys_are_gone(workspace):
         for group in (2, 3, "parent") * 12:
             world.do("move-subtree", "app", "--to", group)
 
+    checked = 0
     with ThreadPoolExecutor(1) as pool:
         moving = pool.submit(move)
         while not moving.done():
@@ -280,7 +281,9 @@ def test_a_close_during_a_switch_returns_once_the_keys_are_gone(workspace):
             world.do("session", "close", session)
             if time.monotonic() - start < 0.9:  # After a second, it stops waiting.
                 world.do("get", f"app.{session}", code=NOT_FOUND)
+                checked += 1
         moving.result()
+    check(checked > 0, "some close has returned within its second")
 
 
 def test_a_move_that_would_leave_a_mount_point_behind_is_refused(workspace):
