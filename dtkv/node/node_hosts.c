@@ -119,6 +119,7 @@ int node_hosts_open (node_hosts_t *self, const node_config_t *config, const node
         // What is idle is closed before somebody has to wait for that.
         self->few[i] =
             vfs_bounded_new (vfs_uring_vfs (self->disks[i]), node_threads_idle_files (threads));
+        vfs_bounded_share_progress (self->few[i], &self->progress_ns, fiber_now_ns);
         self->lanes[i].vfs = vfs_bounded_vfs (self->few[i]);
     }
     return 0;

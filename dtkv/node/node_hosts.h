@@ -22,6 +22,7 @@ typedef struct {
         *apps[RAFT_LANES_MAX]; // Of the application's machines; NULL if raft's thread runs them.
     vfs_uring_t *disks[RAFT_LANES_MAX];
     vfs_bounded_t *few[RAFT_LANES_MAX]; // before the disk: groups that sleep keep no files open
+    _Atomic int64_t progress_ns;        // Of all of them.
 } node_hosts_t;
 
 // Make them; none runs yet. env outlives them. Errors as vfs_uring_new; close in any case.

@@ -38,6 +38,9 @@ typedef struct {
 
 enum { LOG_WRITER_STALL_MS = 1000 };
 
+// Other reads and writes postpone a stall by at most so many times stall_ms. See vfs_progress_ns.
+enum { LOG_WRITER_QUEUED_STALLS = 8 };
+
 enum {
     // Owner to log writer.
     LOG_WRITER_OPEN = 100, // log_writer_open_t: recover; answered by OPENED

@@ -154,6 +154,16 @@ static int64_t s_writing_since_ns (const log_writer_t *self)
     return since_ns;
 }
 
+// The latest progress that counts for a write that has waited from since_ns on. A small write can queue
+// behind megabytes of zeros, snapshots, reads and other logs, so their progress counts. It does so only
+// for a while, because they may be on another disk.
+static int64_t s_progress_ns (const log_writer_t *self, int64_t since_ns)
+{
+    const int64_t progress_ns = vfs_progress_ns (self->options.vfs);
+    const int64_t latest_ns = since_ns + LOG_WRITER_QUEUED_STALLS * s_stall_ns (self);
+    return progress_ns < latest_ns ? progress_ns : latest_ns;
+}
+
 static void s_tell_stalled (log_writer_t *self, bool on, int64_t since_ns)
 {
     if (self->stalled == on || self->failed) {
@@ -225,19 +235,36 @@ void log_writer_note_progress (void *argument)
     }
 }
 
-// While writes follow each other the watcher wakes once in stall_ms, however many there are. It is
-// gone when it finds none.
+// When the watcher looks again. It has to report progress before the owner's own timeout ends.
+static int64_t s_next_look_ns (const log_writer_t *self, int64_t since_ns, int64_t deadline_ns)
+{
+    const int64_t half_ns = since_ns + s_stall_ns (self) / 2;
+    const int64_t now_ns = fiber_now_ns ();
+    const int64_t look_ns = now_ns < half_ns ? half_ns : now_ns + s_stall_ns (self) / 8;
+    return look_ns < deadline_ns ? look_ns : deadline_ns;
+}
+
+// While quick writes follow each other the watcher wakes twice in stall_ms, however many there are.
+// It is gone when it finds none.
 void log_writer_run_watch (void *argument)
 {
     log_writer_t *self = argument;
     int64_t since_ns;
+    int64_t told_ns = fiber_now_ns ();
     while (!self->ending && (since_ns = s_writing_since_ns (self))) {
-        int64_t deadline_ns = since_ns + s_stall_ns (self);
+        const int64_t progress_ns = s_progress_ns (self, since_ns);
+        const int64_t still_ns = progress_ns > since_ns ? progress_ns : since_ns;
+        const int64_t deadline_ns = still_ns + s_stall_ns (self);
         if (self->stalled || fiber_now_ns () >= deadline_ns) {
             s_tell_stalled (self, true, since_ns);
-            deadline_ns = FIBER_FOREVER;
+            (void) fiber_condition_wait (self->watch, FIBER_FOREVER);
+            continue;
         }
-        (void) fiber_condition_wait (self->watch, deadline_ns);
+        if (progress_ns > told_ns && !self->failed) {
+            told_ns = progress_ns;
+            log_writer_answer (self, log_writer_message_new (LOG_WRITER_STALLED));
+        }
+        (void) fiber_condition_wait (self->watch, s_next_look_ns (self, since_ns, deadline_ns));
     }
     self->watching = false;
     fiber_condition_signal (self->rest);

@@ -49,6 +49,9 @@ typedef struct {
     // Whether a process that started now would not find this open file at the path, because the file
     // or a directory above it was deleted, moved or replaced. False if in doubt. May be NULL.
     bool (*is_lost) (vfs_t *self, const char *path, vfs_file_t *file);
+    // When a slow read or write_sync last succeeded, on any thread and by the clock of fibers; 0: never.
+    // This tells a busy disk from one that stands still. May be NULL.
+    int64_t (*progress_ns) (vfs_t *self);
 
     int (*close) (vfs_file_t *file); // the file is freed, whatever the result
     // The same, but the caller neither waits for its disk nor learns the result. NULL: not
@@ -94,6 +97,11 @@ static inline uint32_t vfs_overlaps (const vfs_file_t *file)
 static inline bool vfs_is_lost (vfs_t *self, const char *path, vfs_file_t *file)
 {
     return self->ops->is_lost && self->ops->is_lost (self, path, file);
+}
+
+static inline int64_t vfs_progress_ns (vfs_t *self)
+{
+    return self->ops->progress_ns ? self->ops->progress_ns (self) : 0;
 }
 
 #endif // VFS_H

@@ -1,5 +1,6 @@
 #include "storage/vfs/vfs_bounded.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,6 +10,9 @@
 #include "base/dt_memory.h"
 
 enum { TABLE_BITS_FIRST = 6 };
+
+// A quicker call has not waited in any queue, so it says nothing about a write that still waits.
+#define SLOW_CALL_NS INT64_C (100000000)
 
 typedef struct s_file s_file_t;
 
@@ -36,6 +40,8 @@ struct vfs_bounded {
     s_file_t *idle, *idle_last;  // open, and nobody uses them; longest ago first
     vfs_make_room_fn *make_room; // see vfs_bounded_on_full; NULL: nobody does
     void *room_argument;
+    _Atomic int64_t *progress_ns;  // See vfs_bounded_share_progress. May be NULL.
+    int64_t (*now_ns) (void);      // Its clock.
     s_file_t **table;              // owned: all files, by path
     unsigned table_bits, in_table; // it has 1 << table_bits places
 };
@@ -55,6 +61,19 @@ static bool s_again (const vfs_bounded_t *self, int rc, bool waits)
 {
     return rc == DT_ERR_NO_SPACE && self->make_room &&
            self->make_room (self->room_argument, self->inner, waits);
+}
+
+static int64_t s_now_ns (const vfs_bounded_t *self)
+{
+    return self->progress_ns ? self->now_ns () : 0;
+}
+
+static void s_note_progress (vfs_bounded_t *self, int64_t began_ns, int rc)
+{
+    const int64_t now_ns = s_now_ns (self);
+    if (rc == 0 && now_ns - began_ns >= SLOW_CALL_NS) {
+        atomic_store (self->progress_ns, now_ns);
+    }
 }
 
 // Whether a file reaches so far already.
@@ -258,7 +277,13 @@ static int s_read (vfs_file_t *base, void *buffer, size_t bytes, uint64_t offset
 {
     s_file_t *file = s_file (base);
     int rc = s_begin (file);
-    return rc ? rc : s_end (file, file->inner->ops->read (file->inner, buffer, bytes, offset, got));
+    if (rc == 0) {
+        const int64_t began_ns = s_now_ns (file->owner);
+        rc = file->inner->ops->read (file->inner, buffer, bytes, offset, got);
+        s_note_progress (file->owner, began_ns, rc);
+        rc = s_end (file, rc);
+    }
+    return rc;
 }
 
 static int s_write (vfs_file_t *base, const void *buffer, size_t bytes, uint64_t offset)
@@ -293,10 +318,12 @@ static int s_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uin
     s_file_t *file = s_file (base);
     int rc = s_begin (file);
     if (rc == 0) {
+        const int64_t began_ns = s_now_ns (file->owner);
         do { // all bytes again: what a failed sync left of them is not known
             rc = file->inner->ops->write_sync (file->inner, buffer, bytes, offset);
         } while (rc == DT_ERR_NO_SPACE &&
                  s_again (file->owner, rc, s_reaches (file, offset + bytes)));
+        s_note_progress (file->owner, began_ns, rc);
         file->stays = file->stays || rc != 0;
         rc = s_end (file, rc);
     }
@@ -462,6 +489,11 @@ static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
     return is_lost;
 }
 
+static int64_t s_progress_ns (vfs_t *vfs)
+{
+    return s_self (vfs)->progress_ns ? atomic_load (s_self (vfs)->progress_ns) : 0;
+}
+
 static const vfs_ops_t s_ops = {
     .open = s_open,
     .rename = s_rename,
@@ -473,6 +505,7 @@ static const vfs_ops_t s_ops = {
     .lock = s_lock,
     .free_bytes = s_free_bytes,
     .is_lost = s_is_lost,
+    .progress_ns = s_progress_ns,
     .close = s_close,
     .read = s_read,
     .write = s_write,
@@ -502,6 +535,13 @@ void vfs_bounded_on_full (vfs_bounded_t *self, vfs_make_room_fn *make_room, void
 {
     self->make_room = make_room;
     self->room_argument = argument;
+}
+
+void vfs_bounded_share_progress (vfs_bounded_t *self, _Atomic int64_t *progress_ns,
+                                 int64_t (*now_ns) (void))
+{
+    self->progress_ns = progress_ns;
+    self->now_ns = now_ns;
 }
 
 void vfs_bounded_destroy (vfs_bounded_t **self_p)

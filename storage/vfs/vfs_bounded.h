@@ -8,6 +8,8 @@
 // A file that holds writes without a sync, or that had an error, stays open: the kernel tells of a
 // failed write only those who had the file open [DISK-10]. Files in use at this moment stay open
 // too, so there may be more than open_max for a while.
+//
+// The calls of all groups pass through here, so this is also where the disk's progress is noted.
 
 #ifndef VFS_BOUNDED_H
 #define VFS_BOUNDED_H
@@ -25,6 +27,11 @@ vfs_bounded_t *vfs_bounded_new (vfs_t *inner, uint32_t open_max);
 // new room all the same. Then it had better wait for some. inner: for calls about it.
 typedef bool (vfs_make_room_fn) (void *argument, vfs_t *inner, bool waits);
 void vfs_bounded_on_full (vfs_bounded_t *self, vfs_make_room_fn *make_room, void *argument);
+
+// Keep vfs_progress_ns at this place, which is borrowed and which the threads of a node share. The
+// clock is fiber_now_ns, passed in because tools use this library without fibers.
+void vfs_bounded_share_progress (vfs_bounded_t *self, _Atomic int64_t *progress_ns,
+                                 int64_t (*now_ns) (void));
 
 // Free it. Its files must be closed before (asserted). Accepts NULL.
 void vfs_bounded_destroy (vfs_bounded_t **self_p);

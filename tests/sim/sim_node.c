@@ -46,6 +46,7 @@ struct sim_node {
     raft_memory_t memory;          // of the states
     rules_board_t *rules;          // who may do what
     vfs_bounded_t *few[LANES_MAX]; // through which the node's actors reach it
+    _Atomic int64_t progress_ns;   // Of all of them.
     data_dir_t *data_dir;          //
     node_config_t config;          // what the catalog of groups begins with
     node_groups_t groups;          //
@@ -419,6 +420,7 @@ sim_node_t *sim_node_start (const sim_node_options_t *options)
         self->few[i] =
             vfs_bounded_new (vfs_sim_vfs (self->mount),
                              options->open_files_max ? options->open_files_max : OPEN_FILES_MAX);
+        vfs_bounded_share_progress (self->few[i], &self->progress_ns, fiber_now_ns);
     }
     self->memory.bytes_max = options->memory_max;
     self->memory.ceiling_bytes = options->memory_max / 2 * 3;

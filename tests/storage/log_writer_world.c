@@ -241,6 +241,11 @@ void writer_start_behind (bool is_new, uint64_t snapshot_index, uint64_t snapsho
     vfs_t *vfs = vfs_sim_vfs (writer_world.mount);
     ck_assert_int_eq (vfs->ops->mkdir (vfs, "g"), 0);
     ck_assert_int_eq (vfs->ops->sync_directory (vfs, ""), 0);
+    if (writer_world.shares_progress) {
+        writer_world.bounded = vfs_bounded_new (vfs, 100);
+        vfs_bounded_share_progress (writer_world.bounded, &writer_world.progress_ns, fiber_now_ns);
+        vfs = vfs_bounded_vfs (writer_world.bounded);
+    }
     writer_world.dispatcher = fiber_dispatcher_new (&(fiber_dispatcher_options_t){
         .name = "node",
         .backend = fiber_backend_sim_base (writer_world.backend),
@@ -281,6 +286,7 @@ void writer_stop (void)
     log_writer_destroy (&writer_world.writer);
     actor_system_destroy (&writer_world.system);
     fiber_dispatcher_destroy (&writer_world.dispatcher);
+    vfs_bounded_destroy (&writer_world.bounded);
     vfs_sim_unmount (&writer_world.mount);
 }
 

@@ -7,6 +7,7 @@
 #include "actors/actor_system.h"
 #include "actors/fiber/fiber_backend_sim.h"
 #include "storage/log/log_writer_actor.h"
+#include "storage/vfs/vfs_bounded.h"
 #include "storage/vfs/vfs_sim.h"
 
 enum {
@@ -38,6 +39,9 @@ typedef struct {
     fiber_backend_sim_t *backend;
     vfs_sim_disk_t *disk;
     vfs_sim_t *mount;
+    bool shares_progress;          // From the next start on, through:
+    vfs_bounded_t *bounded;
+    _Atomic int64_t progress_ns;
     int64_t delay_ns[VFS_SIM_OPS]; // of the disk
     uint32_t stall_ms;             // option of the next start
     bool may_repair;               // of the next start
