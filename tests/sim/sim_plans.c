@@ -210,6 +210,7 @@ void sim_plans_await_order (sim_plans_t *self)
         }
         if (wait.took_ns > MS (60000)) {
             sim_plans_abort_hopeless (self);
+            sim_plans_abandon_remains (self);
         }
         sim_wait_step (&wait, MS (1000), "%s", why);
     }

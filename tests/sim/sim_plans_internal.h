@@ -173,6 +173,9 @@ void sim_plans_submit (sim_plans_t *self, const cluster_goal_t *goal);
 void sim_plans_repair (sim_plans_t *self);
 // Add a node that has a replica which the catalog cannot look after while the node is new.
 void sim_plans_add_left_out (sim_plans_t *self);
+// `group rm --force` for a group that has lost most of its voters while it was being removed. The catalog
+// cannot tell it from a group that still serves behind a partition.
+void sim_plans_abandon_remains (sim_plans_t *self);
 void sim_plans_rebuild (sim_plans_t *self);
 // Check a reply to plan_submit that has accepted a plan, even if it comes late.
 void sim_plans_see_accepted (sim_plans_t *self, const protocol_reply_t *reply);

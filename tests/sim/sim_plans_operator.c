@@ -1,6 +1,9 @@
 // What the operator asks of the cluster as a whole. Its ideas mostly make sense for the newest
 // catalog, but it does not wait for one plan to end before it submits the next.
 
+#include <stdio.h>
+
+#include "dtkv/cluster/cluster_lineage.h"
 #include "tests/sim/sim_plans_internal.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -213,6 +216,22 @@ static void s_cancel (sim_plans_t *self)
              (unsigned) catalog->plans[place].id);
 }
 
+static void s_ask_setting (sim_plans_t *self, const char *name, const char *value)
+{
+    sim_plans_ask_t ask = {.operation = PROTOCOL_CLUSTER_SET};
+    msgpack_write_array (&ask.body, 1);
+    msgpack_write_array (&ask.body, 2);
+    msgpack_write_text (&ask.body, name);
+    if (value) {
+        msgpack_write_text (&ask.body, value);
+    } else {
+        msgpack_write_nil (&ask.body);
+    }
+    sim_plans_ask (self, &ask);
+    sim_say (self, "request %u: set %s=%s", (unsigned) self->serials, name,
+             value ? value : "default");
+}
+
 static void s_set (sim_plans_t *self)
 {
     static const char *const choices[][2] = {
@@ -220,18 +239,22 @@ static void s_set (sim_plans_t *self)
         {"moves-max", "4"}, {"leader-zone", "a"}, {"leader-zone", NULL}};
     const char *const *choice =
         choices[dt_random_below (&self->random, sizeof choices / sizeof *choices)];
-    sim_plans_ask_t ask = {.operation = PROTOCOL_CLUSTER_SET};
-    msgpack_write_array (&ask.body, 1);
-    msgpack_write_array (&ask.body, 2);
-    msgpack_write_text (&ask.body, choice[0]);
-    if (choice[1]) {
-        msgpack_write_text (&ask.body, choice[1]);
-    } else {
-        msgpack_write_nil (&ask.body);
+    s_ask_setting (self, choice[0], choice[1]);
+}
+
+void sim_plans_abandon_remains (sim_plans_t *self)
+{
+    for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
+        const sim_plans_group_t *group = &self->groups[i];
+        const sim_nodes_t voters = group->committed.voters;
+        const uint32_t lost = sim_nodes_count (voters & sim_plans_lost (self));
+        if (!sim_plans_group_lives (self, group) && 2 * lost > sim_nodes_count (voters) &&
+            cluster_catalog_group (&self->newest, group->id) && sim_plans_asks_open (self) == 0) {
+            char id[16];
+            snprintf (id, sizeof id, "%u", group->id);
+            s_ask_setting (self, CLUSTER_ABANDON_GROUP, id);
+        }
     }
-    sim_plans_ask (self, &ask);
-    sim_say (self, "request %u: set %s=%s", (unsigned) self->serials, choice[0],
-             choice[1] ? choice[1] : "default");
 }
 
 static void s_on_catalog (sim_plans_t *self, const sim_plans_ask_t *ask,
