@@ -15,8 +15,8 @@ static void s_on_created (sim_plans_t *self, const sim_plans_ask_t *ask,
                           const protocol_reply_t *reply)
 {
     sim_plans_group_t *group = &self->groups[ask->group_id - 1];
-    const bool has_failed = reply ? reply->code == -DT_ERR_BAD_CHANGE
-                                  : (group->founders & ~sim_plans_lost (self)) == 0;
+    const bool has_failed =
+        reply ? reply->code == -DT_ERR_BAD_CHANGE : (group->founders & ~sim_plans_lost (self)) == 0;
     if (has_failed && group->committed.voters == 0 && group->hosts == 0) {
         sim_say (self, "group %u is refused", group->id);
         self->cluster->groups[group->id - 1].is_gone = true;
