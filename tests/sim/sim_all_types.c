@@ -41,7 +41,7 @@ static char s_type (const dtkv_tree_t *tree, const char *path)
     char text[TEXT_BYTES], name[PATH_BYTES + 8];
     snprintf (name, sizeof name, "%.*s.%%types", (int) bytes, path);
     const dtkv_node_t *types = s_find (tree, name, strlen (name));
-    if (bytes == 0 ||
+    if (bytes == 0 || path[0] == '@' ||
         dtkv_tracks_find (tree->tracks, protocol_changed_id (path, bytes)).index > 0 ||
         (types && (types->flags || types->value_bytes >= sizeof text))) {
         return 0;
