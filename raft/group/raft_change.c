@@ -145,17 +145,28 @@ static bool s_lives (const raft_core_t *core, raft_node_id_t id)
     return status.role == RAFT_LEADER && status.leader == id;
 }
 
+// Where a member is looked for. The book can know an address that the configuration does not record.
+static raft_node_info_t s_resolve (const raft_node_info_t *member, peer_book_t *book)
+{
+    raft_node_info_t node = *member;
+    if (node.directory_id != 0) {
+        (void) peer_book_resolve (book, node.id, node.directory_id, node.peer, node.service);
+    }
+    return node;
+}
+
 // The others would look for the newcomer and find the member that is there, for good. A silent one
 // may have lost its disk, and its machine comes back under a new id.
-const char *raft_change_judge_places (const raft_config_t *config, const raft_core_t *core)
+const char *raft_change_judge_places (const raft_config_t *config, const raft_core_t *core,
+                                      peer_book_t *book)
 {
     const raft_config_at_t *now = raft_core_config (core);
     for (uint32_t i = 0; now && i < config->nodes_count; i++) {
         const raft_node_info_t *node = &config->nodes[i];
         const raft_node_info_t *known = raft_config_node (&now->config, node->id);
-        const char *peer = known && strcmp (known->peer, node->peer) == 0 ? "" : node->peer;
-        const char *service =
-            known && strcmp (known->service, node->service) == 0 ? "" : node->service;
+        const raft_node_info_t before = known ? s_resolve (known, book) : (raft_node_info_t){0};
+        const char *peer = strcmp (before.peer, node->peer) == 0 ? "" : node->peer;
+        const char *service = strcmp (before.service, node->service) == 0 ? "" : node->service;
         for (uint32_t j = 0; j < config->nodes_count; j++) {
             const raft_node_info_t *other = &config->nodes[j];
             if (j != i && (s_is_at (other, peer) || s_is_at (other, service)) &&
@@ -242,9 +253,7 @@ void raft_change_tell (dt_buffer_t *body, const raft_core_t *core, const group_s
     const raft_config_at_t *at = raft_core_config (core);
     raft_config_t *config = dt_memdup (&at->config, sizeof *config);
     for (raft_node_info_t *node = config->nodes; node < config->nodes + config->nodes_count; node++) {
-        if (node->directory_id != 0) {
-            (void) peer_book_resolve (book, node->id, node->directory_id, node->peer, node->service);
-        }
+        *node = s_resolve (node, book);
     }
     const struct {
         const char *name;

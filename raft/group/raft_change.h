@@ -32,7 +32,9 @@ const char *raft_change_judge (const raft_config_t *config, const raft_config_t 
 
 // Whether a node that is new, or moves, has an address of its own: NULL, or what is wrong (static
 // text). core: of the leader, which knows who lives; elsewhere nobody is found to live.
-const char *raft_change_judge_places (const raft_config_t *config, const raft_core_t *core);
+// A member that stays where the book has it does not move.
+const char *raft_change_judge_places (const raft_config_t *config, const raft_core_t *core,
+                                      peer_book_t *book);
 
 // Append config_get's reply: the configuration in force, what the core knows of its members, and
 // its settings where these are a node's presets.

@@ -300,7 +300,7 @@ static void s_on_prepare (raft_group_t *self, net_requests_t *requests)
         raft_group_resolve_target (self, target);
     }
     why = why ? why : raft_change_judge (target, at ? &at->config : NULL);
-    why = why ? why : raft_change_judge_places (target, self->core);
+    why = why ? why : raft_change_judge_places (target, self->core, self->options.book);
     if (!self->peers && target->nodes_count > 1) {
         why = "this node has no endpoint for other nodes to connect to: configure the setting "
               "replicate and restart the node";

@@ -94,7 +94,7 @@ dt_test (test_raft_ttl_actor SOURCES test_raft_ttl_actor.c LINK dt_raft dt_fiber
 dt_test (test_raft_times SOURCES test_raft_times.c LINK dt_raft dt_fiber dt_base_posix dt_storage_sim)
 dt_test (test_raft_clocks SOURCES test_raft_clocks.c LINK dt_raft)
 dt_test (test_raft_turns SOURCES test_raft_turns.c LINK dt_raft)
-dt_test (test_raft_change SOURCES test_raft_change.c LINK dt_raft)
+dt_test (test_raft_change SOURCES test_raft_change.c LINK dt_raft raft_test_model)
 dt_test (test_raft_wire SOURCES test_raft_wire.c LINK dt_raft_wire)
 dt_test (test_raft_snapshot_wire SOURCES test_raft_snapshot_wire.c LINK dt_raft_wire)
 dt_test (test_raft_hosts SOURCES test_raft_hosts.c LINK dt_raft_wire)

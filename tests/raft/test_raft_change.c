@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "raft/group/raft_change.h"
+#include "tests/raft/one_leader.h"
 #include "tests/run_suite.h"
+#include "transport/peer/peer_book.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // Voters 1 and 2; node 2 is at these addresses.
@@ -133,6 +135,38 @@ START_TEST (more_than_32_nodes_or_95_bytes_are_refused)
 }
 END_TEST
 
+// Node 3 is on record at an address of its own. It has announced the one at which nodes 1 and 2 run.
+START_TEST (member_that_announced_a_taken_address_blocks_no_change)
+{
+    leader_open ((leader_setup_t){.voters = 123});
+    raft_config_t target = {0};
+    raft_config_describe (&target, &(raft_node_info_t){.id = 3, .peer = "tcp://c:1"});
+    leader_change ((raft_change_t){.kind = RAFT_CHANGE_MOVE, .target = &target});
+    leader_ack (2);
+    const raft_node_info_t third = *raft_config_node (leader_config (), 3);
+    ck_assert_str_eq (third.peer, "tcp://c:1");
+
+    static const dt_env_t quiet = {.log_level = DT_LOG_ERROR};
+    peer_book_t *book = peer_book_new (&(peer_book_options_t){.env = &quiet, .node_id = 1});
+    ck_assert_int_eq (peer_book_open (book, NULL, 0), 0);
+    target = *leader_config ();
+    raft_config_describe (&target, &(raft_node_info_t){.id = 3, .peer = "tcp://n:1"});
+    raft_config_describe (&target, &(raft_node_info_t){.id = 4, .peer = "tcp://d:1"});
+    ck_assert_ptr_nonnull (raft_change_judge_places (&target, core, book));
+
+    peer_announcement_t moved = {.node_id = 3, .directory_id = third.directory_id, .serial = 1};
+    peer_announcement_move (&moved, PEER_FOR_NODES, "tcp://c:1");
+    peer_announcement_move (&moved, PEER_FOR_NODES, "tcp://n:1");
+    peer_book_take (book, &moved, third.directory_id);
+    ck_assert_ptr_null (raft_change_judge_places (&target, core, book));
+
+    raft_config_describe (&target, &(raft_node_info_t){.id = 4, .peer = "tcp://n:1"});
+    ck_assert_ptr_nonnull (raft_change_judge_places (&target, core, book));
+    peer_book_destroy (&book);
+    one_core_end ();
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("raft_change");
@@ -144,6 +178,7 @@ int main (void)
     tcase_add_test (tcase, node_that_is_alone_needs_no_address);
     tcase_add_test (tcase, change_cut_anywhere_is_refused);
     tcase_add_test (tcase, more_than_32_nodes_or_95_bytes_are_refused);
+    tcase_add_test (tcase, member_that_announced_a_taken_address_blocks_no_change);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
