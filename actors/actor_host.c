@@ -328,11 +328,17 @@ static void *s_tell_thread_id (void *id)
     return NULL;
 }
 
+// czmq's first socket starts threads too. A closed socket counts against czmq's limit until one of
+// them has freed it, so only a system's first host does this.
+static void s_start_czmq_threads (void)
+{
+    zsock_t *first = zsock_new (ZMQ_PAIR);
+    zsock_destroy (&first);
+}
+
 // zactor_new does not notice that its thread cannot start, and waits for it for ever. So try one first.
 static void s_require_thread (void)
 {
-    zsock_t *first = zsock_new (ZMQ_PAIR); // czmq's first socket starts threads too.
-    zsock_destroy (&first);
     pthread_t thread;
     pid_t id;
     if (pthread_create (&thread, NULL, s_tell_thread_id, &id) != 0) {
@@ -348,6 +354,9 @@ static void s_require_thread (void)
 void actor_host_make_thread (actor_host_t *self)
 {
     if (!self->borrowed && !self->thread) {
+        if (self->number == 0) {
+            s_start_czmq_threads ();
+        }
         s_require_thread ();
         sem_init (&self->may_run, 0, 0);
         sem_init (&self->has_run, 0, 0);

@@ -23,6 +23,17 @@ static counter_machine_t s_counters[2];
 static dt_machine_ops_t s_ops; // Those of the counter, as a test has changed them.
 static size_t s_depth_bytes;   // How much stack `apply` uses.
 static dt_server_t *s_node;
+static bool s_is_reaper_late; // libzmq's thread that frees closed sockets.
+
+// Replaces the C library's function, which each thread of libzmq calls when it starts.
+int pthread_setname_np (pthread_t thread, const char *name)
+{
+    (void) thread;
+    if (s_is_reaper_late && strstr (name, "Reaper")) {
+        zclock_sleep (300);
+    }
+    return 0;
+}
 
 static void s_use_stack (size_t bytes)
 {
@@ -130,6 +141,7 @@ static void s_tear_down (void)
 // Its hosts need more sockets than the program's czmq has.
 START_TEST (a_node_starts_beside_the_sockets_of_a_czmq_program)
 {
+    s_is_reaper_late = true;
     zsys_set_max_sockets (20);
     zsock_t *own = zsock_new_pull ("inproc://own");
     s_start ("placement", "spread");
