@@ -34,6 +34,7 @@
 //    12  splices of `%types` in removals and kept versions, and moves that carry an inherited secret mark
 //        timers that take turns, schedules that count as writes, and rates for millions of keys
 //        sessions that a restore or a revival has made void
+//    13  refusals of writes that would lose data or protection unnoticed (docs/reference/LEVELS.md)
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -73,7 +74,8 @@ enum {
     DT_LEVEL_TIMER_TURNS = 12,
     DT_LEVEL_MANY_RATES = 12,
     DT_LEVEL_INHERITED_MARKS = 12,
-    DT_LEVEL = 12, // of this version
+    DT_LEVEL_SAFE_DEFAULTS = 13,
+    DT_LEVEL = 13, // of this version
 };
 
 #endif // DT_LEVEL_H

@@ -67,6 +67,7 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
     self->agreed.has_timer_turns = level >= DT_LEVEL_TIMER_TURNS;
     self->agreed.has_many_rates = level >= DT_LEVEL_MANY_RATES;
     self->agreed.carries_marks = level >= DT_LEVEL_INHERITED_MARKS;
+    self->agreed.has_level_13 = level >= DT_LEVEL_SAFE_DEFAULTS;
     s_follow_level (self);
 }
 

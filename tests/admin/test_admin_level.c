@@ -22,6 +22,7 @@ static const struct {
     {"0.4.0", "0.4.0", DT_LEVEL_TOPICS + 1, false},
     {"0.5.0", "0.4.0", DT_LEVEL_CORRECTIONS, true},
     {"0.6.0", "0.5.0", DT_LEVEL_MANY_RATES, true},
+    {"0.7.0", "0.7.0", DT_LEVEL_SAFE_DEFAULTS, false},
 };
 
 START_TEST (node_can_go_back_to_the_oldest_release_that_knows_its_level)

@@ -34,6 +34,8 @@ typedef struct {
     // The same for the changes to timers (ADR 0102) and to the rates of keys (ADR 0103).
     bool has_timer_turns;
     bool has_many_rates;
+    // The group has feature level 13. It is kept in the same way.
+    bool has_level_13;
 } dtkv_agreed_t;
 
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)

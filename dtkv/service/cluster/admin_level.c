@@ -15,7 +15,7 @@ static const struct {
 } s_releases[] = {
     {"0.1.0", DT_LEVEL_FIRST, false},     {"0.2.0", DT_LEVEL_ATTACHED, false},
     {"0.3.0", DT_LEVEL_TOPICS, false},    {"0.4.0", DT_LEVEL_CORRECTIONS, true},
-    {"0.5.0", DT_LEVEL_MANY_RATES, true},
+    {"0.5.0", DT_LEVEL_MANY_RATES, true}, {"0.6.0", DT_LEVEL_MANY_RATES, true},
 };
 
 const char *admin_level_oldest_version (admin_needs_t needs, const char *version)
