@@ -49,6 +49,11 @@ members () {
     for id in "$@"; do text+="$id=$(peer "$id"),$(service "$id") "; done
     echo "${text% }"
 }
+# create ID...: prepare the initial members of a new cluster, once.
+create () {
+    local id
+    for id in "$@"; do "$dtd" --create --data-dir "$place/$id" > /dev/null || fail "node $id is not prepared"; done
+}
 # node ID [setting...]: start a node, or start it again.
 node () {
     local id=$1

@@ -33,7 +33,7 @@ dt_library (dt_dtd_text SOURCES dtd/dtd_environment.c LINK dt_base)
 dt_program (dtd
     SOURCES dtd/dtd_backup.c dtd/dtd_backup_source.c dtd/dtd_extras.c dtd/dtd_metrics_cluster.c
             dtd/dtd.c dtd/dtd_config.c dtd/dtd_console.c dtd/dtd_gate.c dtd/dtd_http.c dtd/dtd_log.c dtd/dtd_metrics.c
-            dtd/dtd_census.c dtd/dtd_first_rules.c dtd/dtd_permit.c dtd/dtd_rejoin.c
+            dtd/dtd_census.c dtd/dtd_first_rules.c dtd/dtd_rejoin.c
             dtd/dtd_metrics_topics.c dtd/dtd_notify.c dtd/dtd_past.c dtd/dtd_pid_file.c dtd/dtd_reach.c dtd/dtd_report.c dtd/dtd_settings.c
             dtd/dtd_pipeline.c
             dtd/dtd_getpid.c dtd/dtd_help.c

@@ -17,7 +17,7 @@ replicas: 3
 # The first nodes create the cluster. Do not change these two values afterwards.
 initialMembers: 3
 clusterId: 1
-# If this is true, no node creates or restores a cluster, even if all volumes are lost. Set it once the cluster runs.
+# If this is true, no node restores a backup. Set it once a restored cluster runs.
 created: false
 # Other node ids for Pods, such as {"2": 102}. A Pod that has lost its volume needs one only with settings.rejoin=no.
 replaced: {}

@@ -38,6 +38,7 @@ await_takeover () {
 all_but () { seq 3 | grep -vx "$1" | paste -sd ,; }
 
 say "Three nodes, a customer that orders transfers, and three tellers that compete to book them"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 "${bank[@]}" open || fail "cannot open the bank"
 for part in books transfers receipts locks; do

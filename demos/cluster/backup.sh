@@ -31,6 +31,7 @@ lose () {
 }
 
 say "Three nodes. A backup is taken while somebody writes"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 ask $at put -p app.db.host db1 || fail "the cluster does not serve"
 ask $at put last monday > /dev/null

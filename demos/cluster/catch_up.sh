@@ -4,6 +4,7 @@
 
 settings=(--snapshot-after 1MiB --segment-size 2MiB)
 say "Three nodes that keep little log"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)" "${settings[@]}"; done
 until_true 20 ask 1,2,3 put greeting hello || fail "the cluster does not serve"
 away=$(($(leader 1,2,3) % 3 + 1))

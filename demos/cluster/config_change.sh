@@ -3,6 +3,7 @@
 . "$(dirname "$(realpath "$0")")/../lib.sh"
 
 say "Nodes 1, 2, 3 are the group; somebody writes"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 ask 1,2,3 put greeting hello || fail "the cluster does not serve"
 write_on 1,2,3,4

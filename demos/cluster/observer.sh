@@ -3,6 +3,7 @@
 . "$(dirname "$(realpath "$0")")/../lib.sh"
 
 say "Three voters and an observer"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 ask 1,2,3 put color blue || fail "the cluster does not serve"
 node 4 --join yes --members "$(members 1 2 3)"

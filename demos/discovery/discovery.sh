@@ -15,6 +15,7 @@ known () {
 }
 
 say "Three nodes, and somebody who needs the service"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 ask 1,2,3 mkdir services -p || fail "the cluster does not serve"
 "$program" "$all" follow web > "$place/known" & pids[follow]=$!

@@ -18,6 +18,7 @@ leader_is () { ask "$2" lock --list demo.leader | grep -q "^holds.* $1$"; }
 token () { sed -n 's/^[a-z]* leads //p' "$place/$1.out" | tail -1; }
 
 say "Three nodes, and three candidates"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 ask 1,2,3 mkdir demo -p || fail "the cluster does not serve"
 stand ann; ann=$candidate_pid

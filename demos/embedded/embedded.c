@@ -48,7 +48,7 @@ static void s_name_everything (void)
     }
 }
 
-static void s_start (int i)
+static void s_start (int i, bool is_new)
 {
     static char ids[NODES][2];
     ids[i][0] = (char) ('1' + i);
@@ -64,6 +64,9 @@ static void s_start (int i)
         .log_argument = ids[i],
     };
     char error[300];
+    if (is_new && dt_server_create (&options, error, sizeof error) != DT_SERVER_OK) {
+        s_fail ("create", error);
+    }
     if (dt_server_start (&s_nodes[i], &options, error, sizeof error) != DT_SERVER_OK) {
         s_fail ("start", error);
     }
@@ -107,7 +110,7 @@ int main (void)
     s_name_everything ();
     printf ("== three nodes in this process, data below %s\n", s_place);
     for (int i = 0; i < NODES; i++) {
-        s_start (i);
+        s_start (i, true);
     }
     for (int i = 0; i < NODES; i++) {
         if (dt_server_wait_ready (s_nodes[i], WAIT_MS) != DT_SERVER_OK) {
@@ -135,7 +138,7 @@ int main (void)
         snprintf (value, sizeof value, "mode-%d", i + 1);
         s_put (client, value);
         printf ("== node %d comes back with what it had, and catches up\n", i + 1);
-        s_start (i);
+        s_start (i, false);
         if (dt_server_wait_ready (s_nodes[i], WAIT_MS) != DT_SERVER_OK) {
             s_fail ("ready", "the node does not come back");
         }

@@ -5,6 +5,7 @@ count=${DEMO_PROGRAMS:-$build/demos}/lock/demo_lock_count
 all=$(service 1),$(service 2),$(service 3)
 
 say "Three nodes"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 ask 1,2,3 mkdir demo -p || fail "the cluster does not serve"
 

@@ -5,6 +5,7 @@
 tree () { ask 1,2,3 "$@"; }
 
 say "Three nodes, one tree, and two more groups"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 tree put hello world || fail "the cluster does not serve"
 until_true 20 tree cluster || fail "a node does not start"

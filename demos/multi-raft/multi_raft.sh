@@ -28,6 +28,7 @@ more () {
 }
 
 say "Three nodes host groups 101 and 102; somebody writes to both"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)" --groups 101,102; done
 until_true 20 ask 1,2,3 --group 102 put greeting hello || fail "the cluster does not serve"
 until_true 20 ask 1,2,3 --group 101 put greeting hello || fail "the cluster does not serve"

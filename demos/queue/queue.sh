@@ -16,6 +16,7 @@ node () {
 }
 
 say "Three nodes whose group keeps a queue"
+create 1 2 3
 for id in 1 2 3; do node $id; done
 until_true 20 "$queue" create jobs || fail "the cluster does not serve"
 "$queue" topics

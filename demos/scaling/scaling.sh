@@ -61,6 +61,7 @@ still_writing () {
 has_begun () { [ "$(field steps_done plan show "$1")" -gt 0 ]; }
 
 say "Start three nodes, and give each of five subtrees a Raft group of its own. The subtree logs stays in group 1"
+create 1 2 3
 for id in 1 2 3; do start $id; done
 until_true 30 ask $nodes put shop open || fail "the cluster does not serve"
 healthy

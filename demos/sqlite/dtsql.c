@@ -81,10 +81,20 @@ static void *s_read_lines (void *replica)
     return NULL;
 }
 
+static int s_fail (const char *error)
+{
+    fprintf (stderr, "dtsql: %s\n", error);
+    return 1;
+}
+
 int main (int count, char **words)
 {
+    const bool creates = count > 1 && strcmp (words[1], "--create") == 0;
+    count -= creates;
+    words += creates;
     if (count < 3 || count % 2 == 0 || count / 2 > SETTINGS_MAX) {
-        fputs ("usage: dtsql --SETTING VALUE...   (the settings of dtd, such as --data-dir)\n"
+        fputs ("usage: dtsql [--create] --SETTING VALUE...   (the settings of dtd, such as "
+               "--data-dir)\n"
                "It reads SQL with semicolons, `.add ID=PEER,SERVICE` or `.remove ID`.\n",
                stderr);
         return 2;
@@ -97,6 +107,10 @@ int main (int count, char **words)
         settings[options.settings_count++] =
             (dt_server_setting_t){words[i] + strspn (words[i], "-"), words[i + 1]};
     }
+    char error[512] = "cannot start";
+    if (creates) {
+        return dt_server_create (&options, error, sizeof error) ? s_fail (error) : 0;
+    }
     setenv ("TZ", "UTC", 1);
     sigset_t signals;
     sigemptyset (&signals);
@@ -107,12 +121,10 @@ int main (int count, char **words)
     dt_server_t *node;
     dt_replica_t *replica;
     pthread_t reader;
-    char error[512] = "cannot start";
     if (dt_server_start (&node, &options, error, sizeof error) ||
         dt_replica_open (&replica, node, 1) ||
         pthread_create (&reader, NULL, s_read_lines, replica)) {
-        fprintf (stderr, "dtsql: %s\n", error);
-        return 1;
+        return s_fail (error);
     }
     int rc = 0;
     while (rc == 0 && sigtimedwait (&signals, NULL, &(struct timespec){.tv_sec = 1}) < 0) {

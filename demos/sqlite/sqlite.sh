@@ -31,6 +31,7 @@ balances () { sql "$1" "SELECT group_concat(name || '=' || balance, ' ') FROM ac
 pay () { sql "$1" "UPDATE accounts SET balance = balance + $2 WHERE name = 'rent'; UPDATE accounts SET balance = balance - $2 WHERE name = 'cash'"; }
 
 say "Three nodes, and SQL at any of them"
+create 1 2 3
 for id in 1 2 3; do node $id; done
 sql 1 "CREATE TABLE accounts (name TEXT PRIMARY KEY, balance INTEGER CHECK (balance >= 0))"
 sql 2 "INSERT INTO accounts VALUES ('cash', 100), ('rent', 0)"

@@ -5,6 +5,7 @@ mirror=${DEMO_PROGRAMS:-$build/demos}/watch/demo_watch_mirror
 all=$(service 1),$(service 2),$(service 3)
 
 say "Three nodes, a directory, and a program that mirrors it"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 until_true 20 ask 1,2,3 mkdir demo.config -p || fail "the cluster does not serve"
 ask 1,2,3 put demo.config.before 1 > /dev/null

@@ -14,6 +14,7 @@ esac
 simple () { echo "tcp://127.0.0.1:$((base_port + 10 + $1))"; }
 
 say "Three nodes, and a client that orders, bills and ships $orders parcels"
+create 1 2 3
 for id in 1 2 3; do node $id --members "$(members 1 2 3)" --zmq-api "$(simple $id)"; done
 old=$(leader 1,2,3) || fail "no leader is elected"
 second=$((old % 3 + 1)) third=$(((old + 1) % 3 + 1))

@@ -24,7 +24,6 @@
 #include "dtkv/dtd/dtd_help.h"
 #include "dtkv/dtd/dtd_log.h"
 #include "dtkv/dtd/dtd_notify.h"
-#include "dtkv/dtd/dtd_permit.h"
 #include "dtkv/dtd/dtd_pid_file.h"
 #include "dtkv/dtd/dtd_rejoin.h"
 #include "dtkv/dtd/dtd_report.h"
@@ -32,6 +31,7 @@
 #include "dtkv/node/node.h"
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_memory.h"
+#include "dtkv/node/node_permit.h"
 #include "dtkv/node/restore/node_restore.h"
 #include "transport/protocol/protocol.h"
 
@@ -252,7 +252,6 @@ static int s_run (dtd_t *self)
     dtd_backup_recipients_t recipients;
     int rc = dtd_backup_config_read_keys (&self->config.node, &recipients, &complaint);
     rc = rc ? rc : dtd_first_rules_check (&self->config.node, &complaint);
-    rc = rc ? rc : dtd_permit_check (&self->config.node, &complaint);
     rc = rc ? rc : dtd_rejoin_resolve (&self->config.node, &self->env, &complaint);
     if (rc == DT_ERR_CANCELLED) {
         dt_log_info (&self->env, "dtd", "stopped");
@@ -268,7 +267,6 @@ static int s_run (dtd_t *self)
         dt_log_error (&self->env, "dtd", "cannot start: %s%s", why, s_remedy (rc));
         return rc;
     }
-    dtd_permit_use_up (&self->config.node, &self->env);
     dtd_settings_run (self->settings, self->node, &self->env);
     self->gate = dtd_gate_new (&self->env, node_endpoint (self->node), self->config.node.replicate,
                                self->config.node.zmq_api);
@@ -339,8 +337,22 @@ static bool s_can_start (const node_config_t *config)
     is_good &= s_passes (dtd_backup_config_check_directory (config, &why), &why);
     is_good &= s_passes (dtd_console_check (config, &why), &why);
     is_good &= s_passes (dtd_first_rules_check (config, &why), &why);
-    is_good &= s_passes (dtd_permit_check (config, &why), &why);
     return is_good;
+}
+
+static int s_create (dtd_t *self)
+{
+    const node_config_t *config = &self->config.node;
+    dtd_config_remark (&self->config, &self->env);
+    if (!s_can_start (config)) {
+        return DT_ERR_USAGE;
+    }
+    node_complaint_t why;
+    const int rc = node_permit_write (config, &self->env, &why);
+    if (s_passes (rc, &why)) {
+        printf ("%s is prepared; the node creates its cluster when you start it\n", config->data_dir);
+    }
+    return rc;
 }
 
 int main (int argc, char **argv)
@@ -374,7 +386,9 @@ int main (int argc, char **argv)
         }
         printf ("the configuration is good\n");
     } else {
-        int rc = self.config.restore ? s_restore (&self) : s_run (&self);
+        int rc = self.config.create    ? s_create (&self)
+                 : self.config.restore ? s_restore (&self)
+                                       : s_run (&self);
         s_free (&self);
         return s_exit_code (rc);
     }

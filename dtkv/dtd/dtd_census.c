@@ -12,8 +12,8 @@
 #include "dtkv/cluster/cluster_rejoin.h"
 #include "dtkv/dtd/dtd_http.h"
 #include "dtkv/dtd/dtd_notify.h"
-#include "dtkv/dtd/dtd_permit.h"
 #include "dtkv/node/node_keys.h"
+#include "dtkv/node/node_permit.h"
 #include "dtkv/node/node_ports.h"
 #include "raft/hosting/raft_seeds.h"
 #include "transport/peer/peer_seed_zmq.h"
@@ -35,7 +35,7 @@ typedef struct {
     const node_config_t *config;
     const dt_env_t *env;
     curve_keyring_t keys;
-    bool lacks_permit;
+    peer_vacancy_t *vacancy;                 // NULL while the node lacks its permit.
     raft_node_info_t contacts[CONTACTS_MAX]; // Whom to ask. Only the peer addresses count.
     size_t contacts_count;
     _Atomic int64_t called_ns; // When it began to listen, or `caller` last called.
@@ -163,7 +163,7 @@ static int s_ask_all (s_work_t *self, uint32_t id)
     *census = (cluster_rejoin_census_t){.id = id,
                                         .step = DT_REJOIN_STEP,
                                         .is_founder = !config->join,
-                                        .lacks_permit = self->lacks_permit};
+                                        .lacks_permit = !self->vacancy};
     for (uint32_t i = 0; i < config->members->voters.count; i++) {
         (void) cluster_ids_add (&census->founders, config->members->voters.ids[i] % census->step);
     }
@@ -193,10 +193,10 @@ static void s_log_wait (s_work_t *self)
         self->census.id != self->config->node_id
             ? "It has been a member, and rejoins once the others have a quorum. If a majority has "
               "lost its data, mount the original volumes, or run dtctl group revive --all"
-        : self->lacks_permit
-            ? "It does not create the cluster, because the file that create-permit names is "
-              "missing. Mount its volume and restart it, or restore a backup. For a new, empty "
-              "cluster, create that file on every node, and restart them"
+        : self->census.lacks_permit
+            ? "It does not create the cluster by itself. Mount its volume and restart it, or "
+              "restore a backup. For a new, empty cluster, run `dtd --create` once on each initial "
+              "member, with the same settings"
         : self->census.is_founder
             ? "It creates the cluster once all initial members answer, and no node has data"
             : "It starts once a node of the cluster answers";
@@ -212,9 +212,38 @@ static void s_log_wait (s_work_t *self)
     }
 }
 
+// A node without its permit stays silent, which keeps the others from creating the cluster too.
+static int s_listen (s_work_t *self, node_complaint_t *why)
+{
+    const node_config_t *config = self->config;
+    if (self->vacancy || node_permit_is_missing (config)) {
+        return 0;
+    }
+    char endpoint[NODE_LISTEN_BYTES];
+    (void) node_ports_resolve (config->replicate, self->env, endpoint);
+    const peer_vacancy_options_t options = {
+        .endpoint = endpoint,
+        .pair = self->keys.count > 0 ? &self->keys.pairs[0] : NULL,
+        .node_id = config->node_id,
+        .cluster_id = config->cluster_id,
+        .on_caller = s_on_caller,
+        .argument = self,
+    };
+    self->called_ns = self->env->now_ns (self->env);
+    const int rc = peer_vacancy_new (&self->vacancy, &options, self->env);
+    if (rc != 0) {
+        node_complain (why, "replicate: %s", dt_error_text (rc));
+    }
+    return rc;
+}
+
 static int s_wait (s_work_t *self, node_complaint_t *why)
 {
     for (uint64_t id = self->config->node_id; id <= UINT32_MAX;) {
+        const int rc = s_listen (self, why);
+        if (rc != 0) {
+            return rc;
+        }
         if (s_ask_all (self, (uint32_t) id) != 0) {
             return DT_ERR_CANCELLED;
         }
@@ -234,27 +263,6 @@ static int s_wait (s_work_t *self, node_complaint_t *why)
     return node_complain (why, "node-id: this node has rejoined too often; give it another id");
 }
 
-static int s_listen (s_work_t *self, peer_vacancy_t **vacancy_p, node_complaint_t *why)
-{
-    const node_config_t *config = self->config;
-    char endpoint[NODE_LISTEN_BYTES];
-    (void) node_ports_resolve (config->replicate, self->env, endpoint);
-    const peer_vacancy_options_t options = {
-        .endpoint = endpoint,
-        .pair = self->keys.count > 0 ? &self->keys.pairs[0] : NULL,
-        .node_id = config->node_id,
-        .cluster_id = config->cluster_id,
-        .on_caller = s_on_caller,
-        .argument = self,
-    };
-    self->called_ns = self->env->now_ns (self->env);
-    const int rc = peer_vacancy_new (vacancy_p, &options, self->env);
-    if (rc != 0) {
-        node_complain (why, "replicate: %s", dt_error_text (rc));
-    }
-    return rc;
-}
-
 int dtd_census_take (const node_config_t *config, const dt_env_t *env, dtd_census_result_t *result,
                      node_complaint_t *why)
 {
@@ -267,12 +275,8 @@ int dtd_census_take (const node_config_t *config, const dt_env_t *env, dtd_censu
     for (uint32_t i = 0; i < config->members->nodes_count; i++) {
         s_add_contact (self, &config->members->nodes[i]);
     }
-    peer_vacancy_t *vacancy = NULL;
     dtd_http_t *http = NULL;
     int rc = node_keys_load (config, &self->keys, why);
-    // Its silence keeps the others from creating the cluster too.
-    self->lacks_permit = !config->join && dtd_permit_is_missing (config);
-    rc = rc || self->lacks_permit ? rc : s_listen (self, &vacancy, why);
     if (rc == 0 && *config->metrics) {
         // A failure is logged, and never keeps a node from starting.
         (void) dtd_http_start (&http, config->metrics, s_page, NULL, env);
@@ -283,7 +287,7 @@ int dtd_census_take (const node_config_t *config, const dt_env_t *env, dtd_censu
         (void) dtd_notify ("STATUS=");
     }
     dtd_http_stop (&http);
-    peer_vacancy_destroy (&vacancy);
+    peer_vacancy_destroy (&self->vacancy);
     curve_wipe (&self->keys, sizeof self->keys);
     dt_buffer_deinit (&self->findings);
     free (self);

@@ -126,6 +126,7 @@ int dtd_config_read (dtd_config_t *self, int argc, char **argv, node_complaint_t
     const dt_settings_flag_t flags[] = {
         {"--check-config", .on = &self->check_config},
         {"--print-config", .on = &self->print_config},
+        {"--create", .on = &self->create},
         {"--help", .on = &self->help},
         {"-h", .on = &self->help},
         {"--version", .on = &self->version},
@@ -149,6 +150,10 @@ int dtd_config_read (dtd_config_t *self, int argc, char **argv, node_complaint_t
     if (rc == 0 && self->salvage && !self->restore) {
         rc = node_complain (
             why, "--salvage requires --restore DIR, where DIR is the damaged data directory");
+    }
+    if (rc == 0 && self->create && (self->restore || self->check_config || self->print_config)) {
+        rc = node_complain (
+            why, "--create cannot be combined with --restore, --check-config or --print-config");
     }
     if (rc == 0 && self->decrypt_with && !self->restore) {
         rc = node_complain (why, "--decrypt-with requires --restore DIR, where DIR is a backup");

@@ -16,6 +16,7 @@ typedef struct {
     dt_buffer_t remarks;     // what is odd and does not keep the node from starting, as texts
     bool check_config;       // say whether the configuration is good and exit
     bool print_config;       // print it with its sources and exit
+    bool create;             // prepare the data directory for a new cluster and exit
     bool help, version;      // print and exit
     const char *config_file; // NULL: none
     const char *restore;     // make the data directory out of this backup and exit; NULL: run

@@ -90,6 +90,7 @@ int dtd_rejoin_resolve (node_config_t *config, const dt_env_t *env, node_complai
         if (rc != 0) {
             return rc;
         }
+        config->is_expected = true;
         if (!s_lacks (config, DATA_DIR_IDENTITY_NAME)) { // The volume may have been mounted since.
             result.node_id = s_stored_id (config, env);
         } else if (result.node_id != config->node_id) {

@@ -13,6 +13,7 @@
 #include "dtkv/node/node_guest.h"
 #include "dtkv/node/node_local.h"
 #include "dtkv/node/node_machine.h"
+#include "dtkv/node/node_permit.h"
 #include "dtkv/node/node_rpc.h"
 #include "dtkv/node/restore/node_restore.h"
 #include "dtkv/node/node_seed.h"
@@ -77,7 +78,7 @@ static int s_read_settings (dt_server_t *self, const dt_server_options_t *option
     const node_config_t *config = &self->config;
     if (rc == 0 && (*config->create_permit || *config->initial_admin || *config->initial_gateway)) {
         rc = node_complain (why, "only the program dtd supports create-permit, initial-admin and "
-                                 "initial-gateway; use `join` and `dtctl access init` instead");
+                                 "initial-gateway; use dt_server_create and `dtctl access init` instead");
     }
     return rc;
 }
@@ -185,6 +186,20 @@ int dt_server_start (dt_server_t **node_p, const dt_server_options_t *options, c
         (*node_p)->rpc = node_rpc_new (node_net ((*node_p)->node));
         (void) dt_log_queues_settle (FIRST_LINES_MS);
     }
+    return rc;
+}
+
+int dt_server_create (const dt_server_options_t *options, char *error, size_t error_bytes)
+{
+    if (!s_are_complete (options)) {
+        return s_refuse ("an argument is NULL", error, error_bytes);
+    }
+    dt_server_t *self;
+    node_complaint_t why = {""};
+    int rc = s_new (&self, options, &why);
+    rc = rc ? rc : node_permit_write (&self->config, &self->env, &why);
+    s_tell (self, rc, &why, error, error_bytes);
+    (void) s_free (&self, UINT32_MAX);
     return rc;
 }
 

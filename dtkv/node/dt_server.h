@@ -125,6 +125,13 @@ DT_PUBLIC bool dt_server_setting (size_t at, dt_server_setting_t *setting, const
 DT_PUBLIC int dt_server_start (dt_server_t **node_p, const dt_server_options_t *options,
                                char *error, size_t error_bytes);
 
+// Prepare the data directory, which must be empty or missing, for a new cluster, as `dtd --create`
+// does. Without this, dt_server_start refuses a node that has other `members` and no data. Call it
+// once on each initial member, when the operator asks for a new cluster. Never call it because the
+// directory is empty: its volume may be missing. Returns 0, or a negative error as above.
+DT_PUBLIC int dt_server_create (const dt_server_options_t *options, char *error,
+                                size_t error_bytes);
+
 // Make the data directory of these settings, which must be empty or missing, out of a backup,
 // before the first start of a node of a new cluster: give all its nodes the same backup, members
 // and cluster-id, one that the old cluster did not have. backup: a file or directory that `dtctl

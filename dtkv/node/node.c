@@ -27,6 +27,7 @@
 #include "dtkv/node/node_memory.h"
 #include "dtkv/node/node_options.h"
 #include "dtkv/node/node_own_key.h"
+#include "dtkv/node/node_permit.h"
 #include "dtkv/node/node_ports.h"
 #include "dtkv/node/node_rules.h"
 #include "dtkv/node/node_store.h"
@@ -194,10 +195,8 @@ static int s_open_data_dir (node_t *self)
             },
             &self->data_dir);
     }
-    if (rc == 0) {
-        rc = s_load_groups (self);
-    }
-    return rc;
+    rc = rc ? rc : node_permit_use_up (self->config, self->env);
+    return rc ? rc : s_load_groups (self);
 }
 
 static void s_on_wrong_directory (void *argument, uint32_t witness_id)
@@ -387,6 +386,10 @@ static int s_start (node_t *self, const char **why)
     node_pairs_t pairs = {0}; // first: a node that must not start leaves no data directory behind
     int rc = node_store.create (&self->store, self->config, self->env);
     rc = rc ? rc : node_keys_begin (self->config, self->env, &pairs.cluster);
+    if (rc == 0) {
+        rc = node_permit_check (self->config, self->env);
+        *why = rc ? "it has no data, and dtd --create has not prepared it" : NULL;
+    }
     rc = rc ? rc : s_open_data_dir (self);
     if (rc == DT_ERR_FOREIGN && self->vfs && data_dir_is_half_restored (vfs_posix_vfs (self->vfs))) {
         *why = "the restore into its data directory was not finished";

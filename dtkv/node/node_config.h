@@ -61,6 +61,7 @@ typedef struct {
     bool names_members; // The setting `members` lists nodes.
     bool names_groups;  // The setting `groups` was given, and is not just its default.
     bool has_rejoined;  // `node_id` is not the configured one, because the node has lost its disk.
+    bool is_expected;   // The other nodes have confirmed that it may start without data.
     char *resolved_data_dir; // Owned: where data_dir led at the start. NULL if unknown.
 } node_config_t;
 

@@ -219,8 +219,8 @@
        "Endpoint for the simple ZeroMQ interface, like tcp://127.0.0.1:9335. An address that other " \
        "machines can reach needs cluster-key. Empty: disabled.", .high = 2) \
     X (char *, create_permit, "create-permit", PATH, "", \
-       "An empty file that must exist for this node to create its cluster. The node deletes it once it " \
-       "has data, so the cluster is created only once. It needs `rejoin = yes`. Empty: no file is needed.") \
+       "An empty file that lets the node create its cluster once, as `dtd --create` does. The node " \
+       "deletes it once it has data. Empty: none.") \
     X (char *, initial_admin, "initial-admin", TEXT, "", \
        "Public key of the first administrator. While the cluster has no access rules, the node serves " \
        "only its admin socket, and creates the principal `admin` with this key. Set it on all nodes. " \

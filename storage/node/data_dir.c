@@ -49,7 +49,8 @@ static int s_write_identity (data_dir_t *self)
 
 bool data_dir_is_no_data (const char *name)
 {
-    return strcmp (name, VFS_LOCK_NAME) == 0 || strcmp (name, "lost+found") == 0;
+    return strcmp (name, VFS_LOCK_NAME) == 0 || strcmp (name, "lost+found") == 0 ||
+           strcmp (name, DATA_DIR_PERMIT_NAME) == 0;
 }
 
 typedef struct {

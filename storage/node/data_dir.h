@@ -33,6 +33,7 @@ enum {
 };
 
 #define DATA_DIR_IDENTITY_NAME "identity"
+#define DATA_DIR_PERMIT_NAME   "create-permit" // Only before the first start.
 
 typedef struct data_dir data_dir_t;
 

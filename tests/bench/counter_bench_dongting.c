@@ -7,6 +7,7 @@
 
 #include "dtkv/node/dt_replica.h"
 #include "tests/bench/counter_bench.h"
+#include "tests/created_server.h"
 #include "tests/node/counter_machine.h"
 
 static dt_replica_t *s_replica;
@@ -71,7 +72,7 @@ void counter_bench_serve (int id, const char *directory, char *const *addresses)
     const dt_server_options_t options = {settings, sizeof settings / sizeof *settings,
                                          .machines = &machine, .machines_count = 1};
     dt_server_t *node;
-    counter_bench_require (dt_server_start (&node, &options, error, sizeof error) == 0, error);
+    counter_bench_require (created_server_start (&node, &options, error, sizeof error) == 0, error);
     counter_bench_require (dt_replica_open (&s_replica, node, 1) == 0 &&
                                dt_replica_on_leadership (s_replica, s_on_leadership, NULL) == 0,
                            "cannot open the replica");

@@ -175,6 +175,7 @@ class Node:
         self.log_start = 0  # where the log of its latest start begins
         self.endpoint = ""
         self.process = None
+        self.is_new = True  # If it is an initial member without data, its next start creates the cluster.
         self.build = workspace.build  # whose dtd it runs; another one from the next start on
 
     def _environment(self):
@@ -187,6 +188,14 @@ class Node:
             return {"DTD_DISK_RESERVE": "1MiB", **os.environ}
         return None
 
+    def _create(self, settings):
+        """Releases up to 0.6.0 need no such step."""
+        self.is_new = False
+        is_founder = settings.get("members") and settings.get("join") != "yes"
+        has_data = os.path.isdir(self.data_dir) and set(os.listdir(self.data_dir)) - {"lost+found"}
+        if is_founder and not has_data and "/build/released/" not in self.build:
+            run([*self.workspace.node_prefix, self.workspace.program("dtd"), "--create", "--data-dir", self.data_dir])
+
     def start(self, wait=True, **settings):
         """Start the process and wait until it serves. Settings are flags: log_level="debug"."""
         check(self.process is None, f"{self.name} runs already")
@@ -195,6 +204,8 @@ class Node:
                      "--service", self.endpoint or "tcp://127.0.0.1:*"]
         for key, value in {**self.settings, **settings}.items():
             arguments += ["--" + key.replace("_", "-"), str(value)]
+        if self.is_new:
+            self._create({**self.settings, **settings})
         self.log_start = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(arguments, stdin=subprocess.DEVNULL, stdout=log,

@@ -598,6 +598,7 @@ def test_lost_directory_is_refused(work):
     away = next(number for number in cluster.nodes if number != leader)
     cluster.nodes[away].kill()
     shutil.rmtree(cluster.nodes[away].data_dir)
+    cluster.nodes[away].is_new = True  # even after dtd --create
     cluster.nodes[away].start(wait=False)
     cluster.nodes[away].wait_log("knows this node by another data directory: start it with that one")
     cluster.ctl("put", "x", "2")

@@ -93,9 +93,11 @@ def kill_the_leader(workspace):
     workspace.file("start", block("exec ./counter").replace("127.0.0.1", host))
     outputs = {number: Path(workspace.path, f"out{number}") for number in (1, 2, 3)}
 
-    def start(number):
+    def start(number, *more):
         with outputs[number].open("a") as out:
-            process = subprocess.Popen(["sh", "start", str(number)], cwd=workspace.path, stdout=out)
+            process = subprocess.Popen(
+                ["sh", "start", str(number), *more], cwd=workspace.path, stdout=out
+            )
         workspace.processes.append(process)
         return process
 
@@ -109,7 +111,7 @@ def kill_the_leader(workspace):
                 return number
         return 0
 
-    nodes = {number: start(number) for number in outputs}
+    nodes = {number: start(number, "create") for number in outputs}
     lib.until(lambda: all(values("counted", [number]) for number in nodes), "each node counts")
     leader = lib.until(lambda: leader_among(nodes), "a node leads")
     nodes[leader].kill()

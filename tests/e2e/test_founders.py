@@ -114,6 +114,7 @@ def _found_again(cluster: Cluster, ctl: Callable[..., lib.Ran]) -> None:
     for number in (2, 3):
         cluster.nodes[number].kill()
         shutil.rmtree(cluster.nodes[number].data_dir)
+        cluster.nodes[number].is_new = True
     for number in (2, 3):
         cluster.nodes[number].start(wait=False)
     for number in (2, 3, 2, 3, 2, 3):

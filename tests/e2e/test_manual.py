@@ -23,6 +23,11 @@ CERTIFICATE = """
     cp tls.crt ca.crt"""
 
 
+def create(page, *directories):
+    for directory in directories:
+        page.shell(f"dtd --create --data-dir {directory}")
+
+
 def single_node(page, flags, host=1):
     there = manual.ON_HOST.get(host, "")
     return page.background(f"{there} dtd --data-dir DIR --service 'tcp://*:9332' {flags}", READY)
@@ -32,6 +37,7 @@ def node(page, flags="", own_flags=""):
     """The node at this host. In zones, it has two peers, and the farther one leads. Returns all."""
     if not manual.IN_ZONES:
         return [single_node(page, f"{flags} {own_flags}")]
+    create(page, "DIR", "peer2", "peer3")
     peers = [member(page, n, f"--data-dir peer{n} {FOUNDER} {flags}") for n in (2, 3)]
     own = f"--node-id 1 --replicate tcp://10.0.0.1:9331 {own_flags}"
     first = single_node(page, f"{FOUNDER} {flags} {own}")
@@ -61,6 +67,7 @@ def newcomer(page, number, flags):
 
 
 def cluster(page):
+    create(page, "node1", "node2", "node3")
     nodes = {n: member(page, n, f"--data-dir node{n} {FOUNDER}") for n in (1, 2, 3)}
     page.environment["DTCTL_ENDPOINT"] = "db3"
     page.wait("dtctl catalog show && dtctl cluster")

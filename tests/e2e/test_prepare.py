@@ -24,6 +24,10 @@ class Prepared:
         self.folders = [Path(workspace.path, "cluster", host) for host in self.hosts]
         self.running = []
 
+    def create(self, count=3):
+        for folder in self.folders[:count]:
+            lib.run([self.workspace.program("dtd"), "--create", "--config=dtd.zpl"], cwd=folder)
+
     def start(self):
         for folder in self.folders:
             with open(folder / "log", "wb") as log:
@@ -45,33 +49,43 @@ class Prepared:
 def test_a_prepared_cluster_is_created_once(workspace):
     cluster = Prepared(workspace)
     cluster.start()
+    cluster.create()  # The nodes wait for it.
     cluster.admin("put", "k", "kept")
     gateway = f"--key={cluster.folders[0]}/gateway.key"
     dtctl(workspace, gateway, "put", "-p", "etcd.a", "1")
     dtctl(workspace, gateway, "get", "k", code=5)
-    until(
-        lambda: not any((each / "create-permit").exists() for each in cluster.folders), "no permits"
-    )
     until(lambda: cluster.admin("cluster", code=None).code == 0, "all nodes are healthy")
     cluster.kill()
     for folder in cluster.folders:
-        check("create this cluster again" not in (folder / "log").read_text(), "no warning")
         (folder / "node").rename(folder / "volume")
-    for folder in cluster.folders[:2]:  # Even a majority with new permits must wait.
-        (folder / "create-permit").touch()
+    cluster.create(2)  # Even a majority with new permits must wait.
     cluster.start()
     dtctl(workspace, "--key=cluster/admin/admin.key", "-t", "8s", "get", "k", code=6)
     until(lambda: "does not create the cluster" in (cluster.folders[2] / "log").read_text(), "why")
     cluster.kill()
     for folder in cluster.folders:
-        check(not (folder / "node").exists(), "a node that waits writes nothing")
+        check(not (folder / "node/identity").exists(), "a node that waits writes nothing")
+        shutil.rmtree(folder / "node", ignore_errors=True)
         (folder / "volume").rename(folder / "node")
     cluster.start()
     check_equal(cluster.admin("get", "k").text, "kept")
 
 
+def test_the_setting_create_permit_names_a_permit_that_is_used_once(workspace):
+    cluster = Prepared(workspace)
+    for folder in cluster.folders:
+        with open(folder / "dtd.zpl", "a", encoding="utf-8") as settings:
+            settings.write("create-permit = ./create-permit\n")
+        (folder / "create-permit").touch()
+    cluster.start()
+    cluster.admin("put", "k", "kept")
+    permits = [each / "create-permit" for each in cluster.folders]
+    until(lambda: not any(map(Path.exists, permits)), "no permits")
+
+
 def test_a_backup_is_restored_into_new_folders(workspace):
     old = Prepared(workspace)
+    old.create()
     old.start()
     old.admin("put", "-p", "etcd.k", "kept")
     old.admin("backup", "save", "backup")
@@ -122,20 +136,36 @@ def test_a_node_with_an_initial_administrator_never_serves_without_rules(workspa
     node.ctl(admin, "get", "k", code=5)
 
 
-def test_join_keeps_an_existing_configuration_from_creating_its_cluster_again(workspace):
+def refusal(node):
+    node.start(wait=False)
+    check_equal(node.process.wait(lib.WAIT_S), 2)
+    node.process = None
+    return node.log(node.log_start)
+
+
+def test_nodes_without_their_volumes_do_not_start(workspace):
     cluster = lib.Cluster(workspace).start()
     cluster.ctl("put", "k", "kept")
     for node in cluster.nodes.values():
-        check("create this cluster again" in node.log(), "the node warns")
-        node.restart(join="yes")
-        check("create this cluster again" not in node.log(node.log_start), "no warning")
-    check_equal(cluster.ctl("get", "k").text, "kept")
-    for node in cluster.nodes.values():
         node.kill()
-        shutil.rmtree(node.data_dir)
-    for node in cluster.nodes.values():
-        node.start(wait=False, join="yes")
-    cluster.ctl("get", "k", timeout="3s", code=6)
+        said = lib.run([workspace.program("dtd"), "--create", "--data-dir", node.data_dir], 2).err
+        check("is not empty" in said, said)
+        os.rename(node.data_dir, node.data_dir + ".volume")
+        check("run `dtd --create` once" in refusal(node), node.log())
+        check(not os.path.exists(node.data_dir), "it writes nothing")
+        os.rename(node.data_dir + ".volume", node.data_dir)
+    check_equal(cluster.start().ctl("get", "k").text, "kept")
+
+
+def test_a_copy_of_a_prepared_directory_is_no_voter(workspace):
+    node = lib.Cluster(workspace).nodes[1]
+    lib.run([workspace.program("dtd"), "--create", "--data-dir", node.data_dir])
+    lib.run(["cp", "-a", node.data_dir, node.data_dir + ".copy"])
+    node.start(wait=False).wait_log("clients at")
+    node.kill()
+    shutil.rmtree(node.data_dir)
+    lib.run(["cp", "-a", node.data_dir + ".copy", node.data_dir])  # It may get the same inodes.
+    check("is a copy of a prepared directory" in refusal(node), node.log())
 
 
 def test_bad_input_writes_nothing(workspace):
@@ -169,8 +199,10 @@ def test_bad_input_writes_nothing(workspace):
     check_equal((folder / "cluster.key").read_bytes(), key)
     checked = [workspace.program("dtd"), "--config=dtd.zpl", "--check-config"]
     lib.run(checked, cwd=folder)
-    for flag in ("--create-permit=cluster.key", "--rejoin=no", "--initial-admin=admin.key"):
+    for flag in ("--create", "--initial-admin=admin.key"):
         lib.run([*checked, flag], cwd=folder, code=2)
+    lib.run([*checked[:2], "--create", "--join=yes"], cwd=folder, code=2)
+    check(not (folder / "node").exists(), "nothing is prepared")
 
 
 if __name__ == "__main__":

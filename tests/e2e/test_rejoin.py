@@ -46,6 +46,7 @@ def test_emptied_nodes_wait_for_a_quorum_and_then_replace_themselves(workspace):
     lose_disk(two)
     one.kill()
     os.rename(one.data_dir, one.data_dir + ".unmounted")
+    one.is_new = two.is_new = True  # Not even dtd --create makes them start over.
     one.start(wait=False)
     two.start(wait=False)
     waits(two, "has no data; .* cannot be reached")
@@ -53,6 +54,7 @@ def test_emptied_nodes_wait_for_a_quorum_and_then_replace_themselves(workspace):
     waits(one, "once the others have a quorum")
     waits(two, "once the others have a quorum")
     one.stop()
+    shutil.rmtree(one.data_dir)
     os.rename(one.data_dir + ".unmounted", one.data_dir)
     one.start(wait=False)
     await_nodes(guarded.admin, (1, 3, 1000002))
@@ -111,6 +113,7 @@ def test_a_node_that_was_added_later_keeps_the_founder_from_starting_over(worksp
     cluster.join(2)
     cluster.ctl("node", "add", "2", "--replicas", "2", timeout="30s")
     lose_disk(cluster.nodes[1])
+    cluster.nodes[1].is_new = True
     waits(cluster.nodes[1].start(wait=False, rejoin="yes"), "node 2 still runs")
     cluster.nodes[2].kill()
     waits(cluster.nodes[1], "node 2 has stopped calling")

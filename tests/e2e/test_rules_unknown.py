@@ -286,6 +286,7 @@ def test_a_founder_with_an_empty_disk_is_operated_by_no_stranger(workspace: lib.
     for each in guarded.cluster.nodes.values():
         each.stop()
     shutil.rmtree(node.data_dir)
+    node.is_new = True
     for _ in range(2):
         node.start(wait=False, election_time="300ms")
         until(lambda: exit_code(guarded, nobody, 3, "status") == 0, "the node says how it is")

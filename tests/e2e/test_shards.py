@@ -31,6 +31,9 @@ class Engines:
         self.place = f"ipc://@{secrets.token_hex(8)}"
         self.processes = {}
         for node in NODES:
+            lib.run(
+                [workspace.program("dtd"), "--create", f"--data-dir={workspace.path}/data{node}"]
+            )
             self.start(node)
 
     def members(self, *nodes):

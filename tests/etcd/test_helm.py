@@ -227,11 +227,13 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     check(not release.pods[1].passes("readinessProbe"), "a node without a quorum is not ready")
     release.start(2)
     release.start(3)
+    for ordinal, pod in release.pods.items():
+        lib.until(lambda: "run `dtd --create` once" in pod.log(), "the node waits, and says why")
+        pod.exec("dtd", "--create", "--data-dir", f"/var/lib/dongting/node-{ordinal}")
     release.wait("readinessProbe", 1, 2, 3)
     release.etcdctl(1, "put", "k", "kept")
     release.etcdctl(2, "--command-timeout", "1s", "get", "k", code=1, identity=False)
 
-    release.upgrade("created=true")
     for ordinal in (3, 2, 1):  # each at a new address
         release.start(ordinal)
         release.wait("readinessProbe", ordinal)

@@ -9,6 +9,7 @@
 #include "dtkv/client/dt_client_command.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/node/dt_server.h"
+#include "tests/created_server.h"
 #include "tests/machine/tally.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"
@@ -54,7 +55,7 @@ static void s_start_node (int i, const char *members)
                                          .machines = &machine,
                                          .machines_count = 1};
     char error[300] = "";
-    int rc = dt_server_start (&s_nodes[i], &options, error, sizeof error);
+    int rc = created_server_start (&s_nodes[i], &options, error, sizeof error);
     ck_assert_msg (rc == 0, "node %d: %s", i + 1, error);
 }
 

@@ -10,6 +10,7 @@
 #include "base/dt_error.h"
 #include "dtkv/node/dt_replica.h"
 #include "dtkv/node/node_local_limits.h"
+#include "tests/created_server.h"
 #include "tests/node/counter_machine.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"
@@ -127,7 +128,7 @@ static void s_start (int id, int founders)
     const dt_server_options_t options = {settings, founders ? 10 : 5, s_on_log,
                                          node,     &node->machine,    1};
     char error[512] = "";
-    ck_assert_msg (dt_server_start (&node->server, &options, error, sizeof error) == 0, "%s",
+    ck_assert_msg (created_server_start (&node->server, &options, error, sizeof error) == 0, "%s",
                    error);
     ck_assert_int_eq (dt_replica_open (&node->replica, node->server, 1), 0);
     ck_assert_int_eq (dt_replica_on_leadership (node->replica, s_on_leadership, node), 0);

@@ -10,6 +10,7 @@
 #include "dtkv/client/dt_client_command.h"
 #include "dtkv/node/dt_replica.h"
 #include "dtkv/node/dt_rpc.h"
+#include "tests/created_server.h"
 #include "tests/node/cluster_key.h"
 #include "tests/node/counter_machine.h"
 #include "tests/run_suite.h"
@@ -95,7 +96,8 @@ static void s_start (int id)
     machines[id] = (dt_server_machine_t){1, "counter", counter_machine_create, &counters[id], 0};
     const dt_server_options_t options = {settings, 10, NULL, NULL, &machines[id], 1};
     char error[512] = "";
-    ck_assert_msg (dt_server_start (&s_nodes[id], &options, error, sizeof error) == 0, "%s", error);
+    ck_assert_msg (created_server_start (&s_nodes[id], &options, error, sizeof error) == 0, "%s",
+                   error);
     OK (dt_rpc_register (s_nodes[id], TWICE, s_twice, &s_nodes[id]));
     OK (dt_rpc_register (s_nodes[id], AWAIT, s_hold, s_release));
     OK (dt_rpc_register (s_nodes[id], BLOCK, s_hold, NULL));

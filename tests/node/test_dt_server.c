@@ -244,10 +244,13 @@ START_TEST (three_nodes_of_one_process_are_a_cluster)
             {"members", members},   {"replicate", peers[i]}, {"service", services[i]},
             {"heartbeat", "100ms"}, {"election-time", "1s"},
         };
-        char error[300] = "";
-        int rc = dt_server_start (&nodes[i],
-                                  &(dt_server_options_t){.settings = settings, .settings_count = 8},
-                                  error, sizeof error);
+        char error[512] = "";
+        const dt_server_options_t options = {.settings = settings, .settings_count = 8};
+        int rc = dt_server_start (&nodes[i], &options, error, sizeof error);
+        ck_assert_msg (rc == DT_SERVER_USAGE && strstr (error, "dt_server_create"), "%s", error);
+        ck_assert_int_eq (dt_server_create (&options, NULL, 0), 0);
+        rc = dt_server_start (&nodes[i], &options, error, sizeof error);
+        ck_assert_int_eq (dt_server_create (&options, NULL, 0), DT_SERVER_USAGE);
         ck_assert_msg (rc == 0, "node %d: %s", i + 1, error);
     }
     for (int i = 0; i < NODES; i++) {

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "dtkv/node/dt_replica.h"
+#include "tests/created_server.h"
 #include "tests/node/counter_machine.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"
@@ -116,7 +117,7 @@ static s_group_t *s_start (int id, int voters, const char *placement, const char
     }
     const dt_server_options_t options = {settings, thread ? 9 : 8, s_on_log,
                                          node,     node->machines, GROUPS};
-    ck_assert_msg (dt_server_start (&node->server, &options, error, sizeof error) == 0, "%s",
+    ck_assert_msg (created_server_start (&node->server, &options, error, sizeof error) == 0, "%s",
                    error);
     return s_open (id, 1);
 }

@@ -12,7 +12,7 @@
 {{- if and $restore.volume (not $restore.path) (not .Values.created) }}
 {{- fail "set restore.path to the backup's path within restore.volume" }}
 {{- end }}
-{{- if and (not .Values.created) (lt (int .Values.replicas) (int .Values.initialMembers)) }}
+{{- if and .Release.IsInstall (not .Values.created) (lt (int .Values.replicas) (int .Values.initialMembers)) }}
 {{- fail "replicas is lower than initialMembers; to create a smaller cluster, lower both" }}
 {{- end }}
 {{- if and $gateway.enabled (eq (empty $gateway.tlsSecret) (not $gateway.plain)) }}
@@ -141,15 +141,13 @@ spec:
                   [ "$ORDINAL" = 1 ] && seed=2 || seed=1
                   exec dtd --seed "tcp://{{ $name }}-$seed.{{ include "dongting.domain" . }}:9331" "$@"
               fi
-              {{- if and .Values.created (gt (int .Values.initialMembers) 1) }}
-              others=
-              for member in $MEMBERS; do
-                  [ "${member%%=*}" = "$id" ] || others="$others $member"
+              {{- if has (toString (get (.Values.settings | default dict) "rejoin")) (list "no" "false") }}
+              until [ -n "$(ls -A "/var/lib/dongting/node-$id" 2> /dev/null)" ]; do
+                  echo "node $id has no data, and waits for its volume or for dtd --create; see docs/operate/HELM.md"
+                  sleep 5
               done
-              exec dtd --cluster-id {{ int64 .Values.clusterId }} --join yes --members "$others" "$@"
-              {{- else }}
-              exec dtd --cluster-id {{ int64 .Values.clusterId }} --members "$MEMBERS" "$@"
               {{- end }}
+              exec dtd --cluster-id {{ int64 .Values.clusterId }} --members "$MEMBERS" "$@"
             - dtd
           args: {{- include "dongting.nodeFlags" .Values.settings | nindent 12 }}
             {{- if $console }}

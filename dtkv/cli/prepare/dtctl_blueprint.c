@@ -75,7 +75,6 @@ void dtctl_blueprint_write_node (const dtctl_blueprint_t *self, size_t host, dt_
                           s_address (self->hosts[i], self->port).text);
     }
     dt_buffer_printf (out, "\"\nrejoin = yes\n");
-    dt_buffer_printf (out, "create-permit = %s/create-permit\n", state);
     dt_buffer_printf (out, "\ncluster-key = %s/cluster.key\ninsecure = no\n", s_etc (self));
     dt_buffer_printf (out, "initial-admin = %s\n", curve_key_text (&self->admin, key));
     if (self->gateway_port != 0) {

@@ -271,9 +271,7 @@ static void s_write_host (s_work_t *self, size_t host, int *error)
             s_write (self, folder, s_pems[kind].file, &self->pems[host][kind], error);
         }
     }
-    if (blueprint->is_in_place) {
-        s_write (self, folder, "create-permit", text, error);
-    } else {
+    if (!blueprint->is_in_place) {
         dt_buffer_printf (text, "%s", dtctl_install_script);
         s_write (self, folder, "install", text, error);
     }
@@ -311,10 +309,12 @@ static void s_report (const s_work_t *self)
         dtctl_output_end (out);
     }
     dtctl_output_simple (out, "\nCopy each folder to its host, and run this there:\n");
-    dtctl_output_simple (out, blueprint->is_in_place
-                                  ? "    cd FOLDER && dtd --config dtd.zpl\n"
-                                  : "    sudo sh FOLDER/install --create FILES\nFILES are the "
-                                    "archive or the packages.\n");
+    dtctl_output_simple (out,
+                         blueprint->is_in_place
+                             ? "    cd FOLDER && dtd --create --config dtd.zpl    # only once\n"
+                               "    dtd --config dtd.zpl\n"
+                             : "    sudo sh FOLDER/install --create FILES\nFILES are the "
+                               "archive or the packages.\n");
     if (blueprint->is_in_place && blueprint->gateway_port != 0) {
         dtctl_output_simple (out,
                              "And for its gateway:\n    cd FOLDER && dtetcd --config dtetcd.zpl\n");
@@ -324,10 +324,6 @@ static void s_report (const s_work_t *self)
                          "%s/admin/admin.key --timeout 1m cluster\n",
                          self->directory);
     dtctl_output_flush (out);
-    if (blueprint->is_in_place) {
-        dtctl_complain ("note: delete create-permit in any copies of the folders that you keep, or "
-                        "they could create the cluster again");
-    }
     if (blueprint->hosts_count < 3) {
         dtctl_complain ("note: with fewer than three hosts, the cluster stops if one fails");
     }
