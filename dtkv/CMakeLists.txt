@@ -35,7 +35,6 @@ dt_program (dtd
             dtd/dtd.c dtd/dtd_config.c dtd/dtd_console.c dtd/dtd_gate.c dtd/dtd_http.c dtd/dtd_log.c dtd/dtd_metrics.c
             dtd/dtd_census.c dtd/dtd_first_rules.c dtd/dtd_rejoin.c
             dtd/dtd_metrics_topics.c dtd/dtd_notify.c dtd/dtd_past.c dtd/dtd_pid_file.c dtd/dtd_reach.c dtd/dtd_report.c dtd/dtd_settings.c
-            dtd/dtd_pipeline.c
             dtd/dtd_getpid.c dtd/dtd_help.c
     LINK dt_node dt_backup dt_client dt_console dt_http dt_dtd_text)
 dt_install_program (dtd 8 "a node that keeps a replicated tree of keys and values")

@@ -12,6 +12,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_rights.h"
 #include "storage/topic/topic_file.h"
 #include "storage/vfs/unlink_posix.h"
 
@@ -343,15 +344,15 @@ int backup_dir_create_file (const backup_dir_t *self, const char *name, const ba
                             backup_why_t *why, backup_file_t **file_p)
 {
     dt_assert (self->is_draft);
-    struct stat old;
     int fd = openat (self->inner_fd, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0) {
         return backup_why (why, backup_file_error (errno), "%s", strerror (errno));
     }
-    // The rights of the old file's Unix group must not pass to another group.
-    if (fstatat (self->fd, BACKUP_MANIFEST_NAME, &old, 0) == 0 &&
-        (fchown (fd, old.st_uid, old.st_gid) == 0 || fchown (fd, (uid_t) -1, old.st_gid) == 0)) {
-        (void) fchmod (fd, 0600 | (old.st_mode & 0060)); // Otherwise the file stays private.
+    // After a failure the file stays private, which must not cost the backup.
+    (void) backup_rights_keep (fd, self->fd, BACKUP_MANIFEST_NAME, 0660);
+    struct stat own;
+    if (fstat (fd, &own) == 0) {
+        (void) fchmod (fd, own.st_mode | 0600);
     }
     *file_p = backup_file_new (fd, name, key, why);
     return 0;

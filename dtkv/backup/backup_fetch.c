@@ -129,7 +129,11 @@ static int s_copy (s_attempts_t *self)
         }
     }
     backup_group_t unwanted = {0};
-    rc = rc ? rc : s_judge (self, scan, fetch->found ? fetch->found : &unwanted);
+    backup_group_t *found = fetch->found ? fetch->found : &unwanted;
+    rc = rc ? rc : s_judge (self, scan, found);
+    for (uint32_t i = 0; rc == 0 && !fetch->mounted && i < found->mounts.count; i++) {
+        self->fetch->mounted = dtkv_mounts_at (&found->mounts, i)->group;
+    }
     rc = rc || !fetch->messages ? rc : s_copy_messages (self);
     backup_group_deinit (&unwanted);
     dt_buffer_deinit (&piece);

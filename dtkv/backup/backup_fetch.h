@@ -28,6 +28,7 @@ typedef struct {
     const dt_env_t *env; // Takes warnings about topics that cannot be restored.
 
     backup_taken_t taken; // Set on success.
+    uint32_t mounted;     // Likewise: a group that a mount point in the snapshot leads to, or 0.
     backup_why_t why;     // Set on failure. It names each node that was tried.
 } backup_fetch_t;
 

@@ -58,7 +58,8 @@ typedef struct {
     dt_buffer_t
         unfinished; // The file_index of each topic whose restore is not finished, as an array.
 
-    // Only a scan of the snapshot finds these four. A manifest does not store them.
+    // Only a scan of the snapshot finds these five. A manifest does not store them.
+    bool has_keys;         // The group has a key or directory whose path does not begin with @.
     bool has_rules;        // The group holds the access rules, or a copy of them.
     uint64_t switch_index; // Of the last entry by which a move changed who serves a path; or 0.
     bool is_switching;     // The group has given up a subtree that the target may not serve yet.

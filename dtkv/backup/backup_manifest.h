@@ -30,6 +30,7 @@ typedef struct {
     bool is_searched;     // The groups were searched for subtrees in dispute (backup_dispute.h).
     uint64_t disputes;    // So many were found.
     bool is_torn;         // It may have only a part of a transaction across groups.
+    bool is_empty;        // No group has any data of clients.
     backup_stored_t catalog;
     backup_group_t *groups; // Owned, and ordered by id.
     size_t groups_count;

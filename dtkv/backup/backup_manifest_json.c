@@ -172,6 +172,9 @@ static json_t *s_encode (const backup_manifest_t *self, bool with_secrets)
     if (self->is_torn) {
         s_set (root, "partial_transactions", json_true ());
     }
+    if (self->is_empty) {
+        s_set (root, "empty", json_true ());
+    }
     s_set (root, "catalog", json_object ());
     s_write_stored (json_object_get (root, "catalog"), &self->catalog);
     json_t *groups = s_add_array (root, "groups");
@@ -413,6 +416,7 @@ static void s_decode (s_reader_t *self, const json_t *root, bool is_inner,
     manifest->is_searched = json_object_get (root, "disputes") != NULL;
     manifest->disputes = manifest->is_searched ? s_number (self, root, "disputes", UINT32_MAX) : 0;
     manifest->is_torn = json_is_true (json_object_get (root, "partial_transactions"));
+    manifest->is_empty = json_is_true (json_object_get (root, "empty"));
     s_read_stored (self, json_object_get (root, "catalog"), &manifest->catalog);
     const json_t *recipients = s_array (self, root, "recipients", BACKUP_RECIPIENTS_MAX);
     manifest->recipients_count = json_array_size (recipients);

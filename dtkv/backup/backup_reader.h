@@ -1,6 +1,6 @@
 // backup_reader - reads and verifies a backup. It needs no node, and changes nothing.
 //
-// It also reads backups without a manifest: a directory from `dtctl snapshot save --all`, and a snapshot
+// It also reads backups without a manifest: a directory of snapshot files, and a snapshot
 // file, which is a backup of one group. The reader then makes up a manifest from the files.
 //
 // The calls return 0 or a DT_ERR_* code, and log each failure with the file's name. DT_ERR_CORRUPT:

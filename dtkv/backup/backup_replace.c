@@ -192,10 +192,8 @@ static int s_compare_files (const backup_replaced_t *file, const backup_group_t 
     backup_why_t reason;
     const backup_verdict_t verdict = backup_group_compare (old, fresh, &reason);
     if (verdict == BACKUP_FOREIGN) {
-        dt_log_warn (file->env, BACKUP_LOG_PART,
-                     "replacing %s, which was a backup of group %" PRIu32 " of cluster %" PRIu64,
-                     file->name, old->id, old->cluster_id);
-        return 0;
+        (void) backup_why (&reason, 0, "it is a backup of group %" PRIu32 " of cluster %" PRIu64,
+                           old->id, old->cluster_id);
     }
     if (verdict != BACKUP_REFUSE || file->is_stale || s_is_overtaken (file)) {
         return verdict == BACKUP_REPLACE ? 0 : s_keep_file (file, reason.text);

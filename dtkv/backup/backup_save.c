@@ -449,6 +449,11 @@ static int s_write_lists (s_save_t *self)
     backup_stored_t unlisted;
     manifest->cluster_id = backup_manifest_group (manifest, manifest->first_group)->cluster_id;
     manifest->finished_ms = (uint64_t) self->env->wall_ms (self->env);
+    manifest->is_empty = true;
+    for (size_t i = 0; i < manifest->groups_count; i++) {
+        const backup_group_t *group = &manifest->groups[i];
+        manifest->is_empty &= group->is_tree && !group->is_unread && !group->has_keys;
+    }
     cluster_wire_write (&self->catalog, CLUSTER_WIRE_STORED, &content);
     self->name = s_name (self, 0);
     int rc = s_write_whole (self, &content, &manifest->catalog);

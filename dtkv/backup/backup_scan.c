@@ -109,6 +109,7 @@ static int s_on_name (backup_scan_t *self, s_parser_t *parser)
     dt_buffer_append (&self->path, parser->part.data, record->name_bytes);
     self->group.has_rules |= self->path.bytes == strlen (DTKV_ACCESS_PATH) &&
                              memcmp (self->path.data, DTKV_ACCESS_PATH, self->path.bytes) == 0;
+    self->group.has_keys |= *self->path.data != '@';
     self->depth = record->depth;
     self->ends[self->depth] = (uint32_t) self->path.bytes;
     const dt_buffer_t *path = &self->path;

@@ -24,6 +24,9 @@ enum {
     UPLOAD_MAX_MS = 3600000,
     STOP_MS = 2000,
     DIRECTORY_LOOK_MS = 1000, // While backup-dir cannot be used. Otherwise it is NAP_MAX_MS.
+    EMPTY_LOOK_MS = 5000,     // While the cluster is empty. It grows to NAP_MAX_MS.
+    FILLING_MS = 600000,      // After the first backup with data. It grows to backup-every,
+    FILLING_FACTOR = 8,       // by this factor.
 };
 
 struct backup_schedule {
@@ -31,6 +34,7 @@ struct backup_schedule {
     const dt_env_t *env;  // That of the options.
     backup_store_t store; // Only the thread uses it.
     char *resolved;       // Owned: where the directory was last found.
+    int64_t filling_ms;   // The next interval of a cluster that was empty; otherwise 0.
     pthread_t thread;
 
     atomic_bool lacks_directory;
@@ -90,6 +94,18 @@ static int64_t s_first_wait_ms (const backup_schedule_t *self)
     return every_ms - llabs (age_ms);
 }
 
+// The time from the backup that has just been taken to the next. A cluster that was empty is probably
+// still being filled.
+static int64_t s_next_interval_ms (backup_schedule_t *self)
+{
+    const int64_t interval_ms = self->filling_ms, every_ms = (int64_t) self->options.every_ms;
+    if (interval_ms == 0 || interval_ms >= every_ms) {
+        return every_ms;
+    }
+    self->filling_ms *= FILLING_FACTOR;
+    return interval_ms;
+}
+
 // --- the directory -------------------------------------------------------------------------------
 
 // A failure is logged if it is new, or if a backup needs the directory now.
@@ -132,7 +148,8 @@ static bool s_rest_until (backup_schedule_t *self, int64_t deadline_ms, bool is_
 
 // --- one backup ----------------------------------------------------------------------------------
 
-static int s_save (backup_schedule_t *self)
+// `needs_data`: a backup of an empty cluster is dropped, with DT_ERR_AGAIN.
+static int s_save (backup_schedule_t *self, bool needs_data)
 {
     const backup_schedule_options_t *options = &self->options;
     backup_manifest_t manifest = {0};
@@ -146,6 +163,10 @@ static int s_save (backup_schedule_t *self)
                                                    .recipients = options->recipients,
                                                    .recipients_count = options->recipients_count},
                           &manifest);
+    if (rc == 0 && needs_data && manifest.is_empty) {
+        (void) backup_store_open (&self->store); // It removes the draft.
+        rc = DT_ERR_AGAIN;
+    }
     rc = rc ? rc : backup_store_add (&self->store, &manifest, name);
     backup_why_t why;
     const bool has_defects = backup_defects_explain (backup_manifest_defects (&manifest), &why);
@@ -185,7 +206,7 @@ static int64_t s_persist (backup_schedule_t *self, backup_schedule_state_t *stat
     for (uint64_t pause_ms = RETRY_FIRST_MS;; pause_ms *= 2) {
         const int64_t began_ms = s_now_ms (self);
         int rc = s_open_store (self);
-        rc = rc ? rc : s_save (self);
+        rc = rc ? rc : s_save (self, false);
         if (rc == 0) {
             self->has_failed = false;
             return began_ms;
@@ -231,6 +252,25 @@ static void s_upload (backup_schedule_t *self, backup_schedule_state_t *state)
     }
 }
 
+// After the backup of an empty cluster, take another as soon as there is data, and return when it began.
+// Returns -1 if the next regular backup comes first, or if the node is stopping.
+static int64_t s_await_data (backup_schedule_t *self)
+{
+    for (int64_t pause_ms = EMPTY_LOOK_MS; self->store.is_newest_empty;
+         pause_ms = MIN (pause_ms + pause_ms / 4, NAP_MAX_MS)) {
+        const int64_t began_ms = s_now_ms (self) + pause_ms;
+        if (began_ms >= self->due_ms || !s_rest_until (self, began_ms, false)) {
+            break;
+        }
+        if (!self->lacks_directory && backup_store_open (&self->store) == 0 &&
+            s_save (self, true) == 0) {
+            self->filling_ms = FILLING_MS;
+            return began_ms;
+        }
+    }
+    return -1;
+}
+
 static void s_follow_schedule (backup_schedule_t *self)
 {
     backup_schedule_state_t state = {0};
@@ -251,8 +291,11 @@ static void s_follow_schedule (backup_schedule_t *self)
         (void) backup_schedule_pause (self, SETTLE_LOOK_MS);
     }
     s_upload (self, &state);
-    while (s_rest_until (self, self->due_ms, false)) {
-        const int64_t began_ms = s_persist (self, &state);
+    for (;;) {
+        int64_t began_ms = s_await_data (self);
+        if (began_ms < 0 && s_rest_until (self, self->due_ms, false)) {
+            began_ms = s_persist (self, &state);
+        }
         if (began_ms < 0) {
             return;
         }
@@ -260,7 +303,7 @@ static void s_follow_schedule (backup_schedule_t *self)
         state.duration_ms = (uint64_t) (s_now_ms (self) - began_ms);
         state.is_failing = backup_store_prune (&self->store, self->options.keep) != 0;
         state.failures += state.is_failing;
-        const int64_t due_ms = began_ms + (int64_t) self->options.every_ms;
+        const int64_t due_ms = began_ms + s_next_interval_ms (self);
         const int64_t rested_ms = s_now_ms (self) + REST_MS;
         s_publish (self, &state, due_ms > rested_ms ? due_ms : rested_ms);
         s_upload (self, &state);

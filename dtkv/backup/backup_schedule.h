@@ -3,6 +3,8 @@
 // The backups in backup-dir are the schedule's only stored state. The wall clock is read once, at
 // the start, to find out how old the newest one is. From then on the schedule follows the monotonic
 // clock, so a jump of the wall clock neither adds a backup nor skips one.
+//
+// The backup of an empty cluster protects nothing, so the next one follows as soon as there is data.
 
 #ifndef BACKUP_SCHEDULE_H
 #define BACKUP_SCHEDULE_H

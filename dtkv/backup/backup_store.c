@@ -31,6 +31,7 @@ typedef struct {
     char name[BACKUP_STORE_NAME_BYTES]; // Without a suffix.
     uint64_t sequence;
     uint64_t started_ms;
+    bool is_empty;   // As in its manifest.
     bool is_kept;    // Its name ends in KEPT.
     bool is_removed; // Retention has removed it since the last scan.
 } s_entry_t;
@@ -247,6 +248,7 @@ static void s_take_backup (const backup_store_t *self, s_entry_t entry, dt_buffe
     backup_why_t why;
     const int rc = s_inspect (self, &entry, &manifest, &why);
     entry.started_ms = manifest.started_ms;
+    entry.is_empty = manifest.is_empty;
     backup_manifest_deinit (&manifest);
     if (rc == DT_ERR_FOREIGN) {
         return;
@@ -324,6 +326,7 @@ static int s_scan (backup_store_t *self)
         qsort (list, count, sizeof *list, s_compare_entries);
     }
     self->newest_ms = count > 0 ? list[count - 1].started_ms : 0;
+    self->is_newest_empty = count > 0 && list[count - 1].is_empty;
     self->count_kept = 0;
     for (size_t i = 0; i < count; i++) {
         self->count_kept += list[i].is_kept;
@@ -502,6 +505,7 @@ int backup_store_add (backup_store_t *self, const backup_manifest_t *manifest,
         memcpy (entry.name, name, strlen (name));
         dt_buffer_append (&self->entries, &entry, sizeof entry);
         self->newest_ms = manifest->started_ms;
+        self->is_newest_empty = manifest->is_empty;
         self->count++;
     }
     return rc;

@@ -36,11 +36,12 @@ typedef struct {
     uint64_t sequence;                        // The highest number that any name of this owner has.
 
     // As of the last call that succeeded.
-    dt_buffer_t entries; // The complete backups, oldest first.
-    dt_buffer_t damaged; // The backups that have been logged as damaged.
-    uint64_t newest_ms;  // When the newest backup began; 0 if there is none.
-    uint32_t count;      // The backups that retention will remove in time.
-    uint32_t count_kept; // Those that it will not.
+    dt_buffer_t entries;  // The complete backups, oldest first.
+    dt_buffer_t damaged;  // The backups that have been logged as damaged.
+    uint64_t newest_ms;   // When the newest backup began; 0 if there is none.
+    bool is_newest_empty; // It is of a cluster without data.
+    uint32_t count;       // The backups that retention will remove in time.
+    uint32_t count_kept;  // Those that it will not.
 } backup_store_t;
 
 // Check that backups could be written at a path. This changes no file, and logs nothing.

@@ -12,7 +12,10 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_pipeline.h"
 #include "dtkv/backup/backup_tar.h"
+
+#define S_BASH "/bin/bash" // Debian's /bin/sh has no pipefail.
 
 enum { LOOK_MS = 50, SAID_BYTES = 300 };
 
@@ -34,7 +37,7 @@ static int64_t s_now_ms (const s_run_t *self)
 }
 
 // Returns 0 or an errno value. The command gets a process group, and none of the node's descriptors.
-static int s_spawn (s_run_t *self, const char *name)
+static int s_spawn (s_run_t *self, const char *name, bool has_bash)
 {
     if (pipe2 (self->input, O_CLOEXEC) != 0 || pipe2 (self->output, O_CLOEXEC) != 0 ||
         fcntl (self->input[1], F_SETFL, O_NONBLOCK) != 0 ||
@@ -56,11 +59,11 @@ static int s_spawn (s_run_t *self, const char *name)
     posix_spawnattr_setsigdefault (&attributes, &all);
     posix_spawnattr_setflags (&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF |
                                                POSIX_SPAWN_SETPGROUP);
-    const char *words[] = {"sh", "-c", "export DONGTING_BACKUP=\"$1\"; eval \"$2\"",
-                           "sh", name, self->options->command,
-                           NULL};
-    const int error =
-        posix_spawn (&self->pid, "/bin/sh", &actions, &attributes, (char **) words, environ);
+    const char *script = has_bash ? "set -eo pipefail; export DONGTING_BACKUP=\"$1\"; eval \"$2\""
+                                  : "set -e; export DONGTING_BACKUP=\"$1\"; eval \"$2\"";
+    const char *words[] = {"sh", "-c", script, "sh", name, self->options->command, NULL};
+    const int error = posix_spawn (&self->pid, has_bash ? S_BASH : "/bin/sh", &actions, &attributes,
+                                   (char **) words, environ);
     posix_spawnattr_destroy (&attributes);
     posix_spawn_file_actions_destroy (&actions);
     return error;
@@ -143,14 +146,24 @@ static int s_feed (s_run_t *self, const char *path, backup_why_t *why)
     return unread ? backup_why (why, DT_ERR_IO, "did not read all of its standard input") : 0;
 }
 
+static int s_start (s_run_t *self, const char *name, backup_why_t *why)
+{
+    const bool has_bash = access (S_BASH, X_OK) == 0;
+    if (backup_pipeline_hides_failure (self->options->command, has_bash)) {
+        return backup_why (why, DT_ERR_INVALID,
+                           "is not run, because one of its stages could fail unnoticed; write it "
+                           "as bash -o pipefail -c 'A | B', without <(...) or >(...)");
+    }
+    const int error = s_spawn (self, name, has_bash);
+    return error ? backup_why (why, DT_ERR_IO, "cannot start: %s", strerror (error)) : 0;
+}
+
 static int s_run (const backup_upload_t *options, const char *path, const char *name,
                   const dt_env_t *env)
 {
     s_run_t self = {options, env, {-1, -1}, .output = {-1, -1}};
     backup_why_t why;
-    const int error = s_spawn (&self, name);
-    const int rc = error ? backup_why (&why, DT_ERR_IO, "cannot start: %s", strerror (error))
-                         : s_feed (&self, path, &why);
+    const int rc = s_start (&self, name, &why) ? DT_ERR_IO : s_feed (&self, path, &why);
     for (int i = 0; i < 2; i++) {
         s_close (&self.input[i]);
         s_close (&self.output[i]);

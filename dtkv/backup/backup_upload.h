@@ -11,13 +11,13 @@
 #include "dtkv/backup/backup_store.h"
 
 typedef struct {
-    const char *command; // For /bin/sh. It gets the tar stream, and $DONGTING_BACKUP.
+    const char *command; // For a shell. It gets the tar stream, and $DONGTING_BACKUP.
     int64_t patience_ms; // The command is killed if it neither reads nor ends for so long.
     const atomic_bool *is_stopping;
 } backup_upload_t;
 
 // Upload the newest backup, unless that has been done. It blocks. It succeeds only if the command has read
-// the whole stream and exited with code 0. A failure is logged, except for DT_ERR_INTERRUPTED.
+// the whole stream and no stage of it has failed. A failure is logged, except for DT_ERR_INTERRUPTED.
 int backup_upload (const backup_upload_t *options, const backup_store_t *store);
 
 #endif // BACKUP_UPLOAD_H

@@ -9,7 +9,6 @@
 #include "base/dt_memory.h"
 #include "base/dt_settings_posix.h"
 #include "dtkv/dtd/dtd_environment.h"
-#include "dtkv/dtd/dtd_pipeline.h"
 #include "dtkv/node/node_members.h"
 
 enum { NAME_WIDTH = 17 }; // of a setting
@@ -183,7 +182,6 @@ void dtd_config_remark (const dtd_config_t *self, const dt_env_t *env)
     for (const char *line = end - self->remarks.bytes; line < end; line += strlen (line) + 1) {
         dt_log_warn (env, "dtd", "%s", line);
     }
-    dtd_pipeline_warn (self->node.backup_upload, env);
 }
 
 const char *dtd_config_source (node_source_t source)

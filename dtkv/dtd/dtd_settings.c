@@ -10,7 +10,6 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/dtd/dtd_pipeline.h"
 #include "dtkv/node/node_file.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -348,7 +347,6 @@ void dtd_settings_reload (dtd_settings_t *self)
     if (rc != 0) {
         dt_log_error (self->env, "dtd", "%s; the node keeps its current settings", why.text);
     } else {
-        dtd_pipeline_warn (read.node.backup_upload, self->env);
         s_take (self, &read.texts);
         s_settle (self);
     }
@@ -359,7 +357,12 @@ void dtd_settings_reload (dtd_settings_t *self)
 void dtd_settings_write (dtd_settings_t *self, dt_buffer_t *text)
 {
     pthread_mutex_lock (&self->lock);
-    dtd_config_write (self->config, text);
+    // The command may hold a password.
+    dtd_config_t shown = *self->config;
+    char **upload =
+        &shown.texts.values[node_setting_find ("backup-upload", strlen ("backup-upload"))];
+    *upload = **upload ? (char *) "(left out)" : *upload;
+    dtd_config_write (&shown, text);
     pthread_mutex_unlock (&self->lock);
 }
 

@@ -180,10 +180,7 @@ def test_locks_and_watches_that_are_refused_say_what_is_missing(workspace: lib.W
         ran = guarded.ask(alice, *command.split(), code=DENIED)
         check(text in ran.err, f"{command}: {ran.err}")
     folder = os.path.join(workspace.path, "snapshots")
-    check_equal(
-        guarded.ask(alice, "snapshot", "save", "--all", folder, code=DENIED).text,
-        "group 1: not saved\n",
-    )
+    guarded.ask(alice, "snapshot", "save", folder, code=DENIED)
     check(not os.path.exists(folder), "nothing is left of it")
 
 

@@ -7,6 +7,7 @@ import lib
 from lib import check, check_equal, run
 from terminal import Terminal
 from helpers.access import DENIED, Guarded
+from helpers.backups import save_without_manifest
 
 
 def _restore(node, backup, code=0, **settings):
@@ -199,7 +200,7 @@ def test_all_groups_of_a_node_come_back_together(workspace):
     old.ctl("put", "k", "one")
     old.ctl("--group", "5", "put", "k", "five")
     folder = os.path.join(workspace.path, "all")
-    old.ctl("snapshot", "save", "--all", folder)
+    save_without_manifest(old.ctl, folder)
     check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-5.snapshot"])
     new = workspace.node("new", start=False, groups="1,5")
     check("start the node" in _restore(new, folder, log_file="/nowhere/x.log"), "said on standard error")
@@ -270,10 +271,10 @@ def cut_off_node(workspace):
 def test_a_node_that_is_cut_off_gives_a_backup_only_as_stale(workspace):
     cluster, node = cut_off_node(workspace)
     path = os.path.join(workspace.path, "old")
-    for target in ([path], ["--all", path], ["-"], ["--max-age", "1s", path]):
+    for target in ([path], ["-"], ["--max-age", "1s", path]):
         ran = node.ctl("--timeout", "1s", "snapshot", "save", *target, code=6)
         check("could lack acknowledged writes" in ran.err and "--consistency stale" in ran.err, ran.err)
-        check(not os.path.exists(path) and (ran.out == b"" or "--all" in target), f"{target} leaves nothing")
+        check(not os.path.exists(path) and ran.out == b"", f"{target} leaves nothing")
     node.ctl("snapshot", "take")
     node.ctl("--consistency", "stale", "snapshot", "save", path)
     with open(path, "rb") as file:
@@ -351,7 +352,7 @@ def test_the_permission_admin_on_the_root_is_enough_for_a_backup(workspace):
     guarded = Guarded(workspace, groups="1,5")
     key = guarded.add("nightly", "admin .")
     folder = os.path.join(workspace.path, "all")
-    guarded.ask(key, "snapshot", "save", "--all", folder)
+    save_without_manifest(lambda *words: guarded.ask(key, *words), folder)
     check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-5.snapshot"])
     guarded.ask(guarded.add("reader", "read ."), "snapshot", "save", folder + "/no", code=DENIED)
 
@@ -364,7 +365,7 @@ def _node_with_an_added_group(workspace):
     old.ctl("mount", "sensors", "103")
     old.ctl("put", "sensors.t", "21")
     folder = os.path.join(workspace.path, "all")
-    old.ctl("snapshot", "save", "--all", folder)
+    save_without_manifest(old.ctl, folder)
     old.stop()
     return old, folder
 
@@ -390,28 +391,33 @@ def test_groups_that_were_added_come_back(workspace):
 
 def test_a_restore_names_the_groups_that_it_leaves_out(workspace):
     old, folder = _node_with_an_added_group(workspace)
-    cases = ((folder, {"groups": "1"}, 103), (f"{folder}/group-1.snapshot", {}, 103), (old.data_dir, {"groups": "1,103,7"}, 7))
-    for number, (backup, settings, missing) in enumerate(cases):
-        said = _restore(workspace.node(f"new{number}", start=False, **settings), backup)
+    file = f"{folder}/group-1.snapshot"
+    cases = ((folder, {"groups": "1"}, 103, 0), (file, {}, 103, 1), (file, {"groups": "1"}, 103, 0),
+             (old.data_dir, {"groups": "1,103,7"}, 7, 1))
+    for number, (backup, settings, missing, code) in enumerate(cases):
+        new = workspace.node(f"new{number}", start=False, **settings)
+        said = _restore(new, backup, code=code)
         check(f"group {missing} is left out" in said and "is complete" not in said, said)
+        check_equal("no node can start from it" in said, code != 0, said)
     with open(f"{folder}/group-103.snapshot", "r+b") as file:
         file.truncate(100)
     said = _restore(workspace.node("damaged", start=False), folder, code=9)
     check("group 103 cannot be restored" in said and "--groups" in said, said)
 
 
-def test_a_backup_of_all_groups_names_what_it_lacks(workspace):
-    cluster = lib.Cluster(workspace, 3).start()
-    cluster.ctl("group", "add", "103", "--voters", "2")
-    cluster.ctl("mount", "sensors", "103")
-    folder = os.path.join(workspace.path, "all")
-    cluster.nodes[1].ctl("snapshot", "save", "--all", folder)
-    check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-103.snapshot"])
-    cluster.nodes[2].kill()
-    cluster.nodes[1].ctl("--timeout", "30s", "put", "k", "1")
-    said = cluster.nodes[1].ctl("--timeout", "1s", "snapshot", "save", "--all", folder, code=6).err
-    check("group 103 is not saved" in said, said)
-    check("group-103.snapshot is from an earlier backup" in said, said)
+def test_a_snapshot_file_of_a_sharded_tree_is_refused(workspace):
+    node = workspace.node()
+    node.ctl("put", "-p", "orders.17", "paid")
+    file = os.path.join(workspace.path, "nightly")
+    node.ctl("snapshot", "save", file)
+    before = os.stat(file).st_ino
+    node.ctl("move-subtree", "orders", "--to", "new")
+    for flags in ((file,), ("-",), (file, "--group", "1"), (file, "--consistency", "stale")):
+        check("dtctl backup save" in node.ctl("snapshot", "save", *flags, code=4).err, flags)
+    check_equal(os.stat(file).st_ino, before, "the old file stays")
+    check("dtctl backup save" in node.ctl("snapshot", "save", "--all", file + "s", code=2).err, "--all")
+    node.ctl("snapshot", "save", file, "--group", "1", "--consistency", "stale")
+    check("orders is left out" in node.ctl("snapshot", "restore", file, ".", "--yes", code=1).err, "the shard")
 
 
 def test_a_backup_of_an_idle_group_has_the_current_rules(workspace):
@@ -422,7 +428,7 @@ def test_a_backup_of_an_idle_group_has_the_current_rules(workspace):
     guarded.admin("put", "m.x", "1")
     guarded.admin("access", "revoke", "bob", "all", "m")
     folder = os.path.join(workspace.path, "all")
-    check_equal(guarded.admin("snapshot", "save", "--all", folder).err, "")
+    check_equal(save_without_manifest(guarded.admin, folder).err, "")
     alone = lib.Cluster(workspace, 1, cluster_id=78, cluster_key=guarded.cluster_key, groups="103")
     alone.nodes[1].data_dir += "-alone"
     _restore(alone.nodes[1], f"{folder}/group-103.snapshot")
@@ -441,10 +447,10 @@ def test_a_backup_of_an_idle_group_has_the_current_rules(workspace):
 def test_a_restore_to_another_group_names_that_group(workspace):
     node = workspace.node()
     node.ctl("put", "-p", "app.x", "1")
+    restore = ("snapshot", "restore", _snapshot(node), "app", "--to")
     node.ctl("group", "add", "103")
     node.ctl("mount", "m", "103")
     node.ctl("put", "m.keep", "1")
-    restore = ("snapshot", "restore", _snapshot(node), "app", "--to")
     for place in ("m", "m.new"):
         check("are in group 103" in node.ctl(*restore, place, "--dry-run").err, f"a dry run to {place}")
     check_equal(node.ctl(*restore, "beside", "--dry-run").err, "")
@@ -482,10 +488,8 @@ def test_a_group_without_a_quorum_does_not_keep_the_others_from_being_saved(work
     cluster.nodes[2].kill()
     lib.until(lambda: cluster.status(1).get("role", "leader") != "leader", "node 1 has no lease for group 1")
     lib.until(lambda: cluster.nodes[1].ctl("-t", "200ms", "get", "k", code=None).code == 6, "group 1 has no quorum")
-    folder = os.path.join(workspace.path, "all")
-    said = cluster.nodes[1].ctl("--timeout", "2s", "snapshot", "save", "--all", folder, code=6).err
-    check("groups that were not saved: 1, 3\n" in said, said)
-    check_equal(os.listdir(folder), ["group-2.snapshot"])
+    folder = workspace.directory("all")
+    cluster.nodes[1].ctl("--timeout", "2s", "--group", "2", "snapshot", "save", f"{folder}/group-2.snapshot")
 
     new = workspace.node("new", start=False)
     said = _restore(new, folder, code=1)

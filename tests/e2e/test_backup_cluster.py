@@ -10,7 +10,7 @@ from typing import Any
 import lib
 from lib import Cluster, Node, Workspace, check, check_equal, until
 from helpers.access import DENIED, Guarded
-from helpers.backups import ctl_offline, restore_backup
+from helpers.backups import ctl_offline, restore_backup, save_without_manifest
 
 FILES = ["cluster.catalog", "group-1.snapshot", "group-104.snapshot", "manifest.json"]
 
@@ -51,8 +51,6 @@ def test_groups_on_other_nodes_are_saved_or_named(workspace: Workspace) -> None:
     cluster.ctl("rm", "top")
     apart.ctl("snapshot", "restore", str(folder / "group-1.snapshot"), "top", "--yes")
     check_equal(cluster.ctl("get", "top").text, "1", "restored through a node without group 1")
-    apart.ctl("snapshot", "save", "--all", workspace.directory("all"))
-    check_equal(sorted(os.listdir(workspace.directory("all"))), FILES[1:3])
 
     cluster.ctl("put", "top", "2")
     apart.ctl("backup", "restore", str(folder), "--yes")
@@ -144,7 +142,6 @@ def test_an_incomplete_or_mixed_backup_is_refused_before_anything_is_written(
     node.ctl("backup", "save", str(older))
     node.ctl("put", "site.rooms.count", "2")
     node.ctl("backup", "save", str(newer))
-    node.ctl("snapshot", "save", "--all", str(newer), code=4)
     node.stop()
     for command in (("backup", "verify"), ("snapshot", "status")):
         records = ctl_offline(workspace, *command, str(newer), "-o", "json").records()
@@ -171,7 +168,7 @@ def test_a_restore_crosses_mount_points(workspace: Workspace) -> None:
     node.ctl("--group", "4", "put", "own", "1")
     folder, plain = os.path.join(workspace.path, "backup"), os.path.join(workspace.path, "all")
     node.ctl("backup", "save", folder)
-    node.ctl("snapshot", "save", "--all", plain)
+    save_without_manifest(node.ctl, plain)
     before = _keys(node)
     for command in (("backup", "restore", folder), ("snapshot", "restore", plain, "site")):
         node.ctl("put", "site.name", "y")
@@ -223,7 +220,7 @@ def test_a_restore_follows_mount_points_that_have_changed(workspace: Workspace) 
     old.ctl("--group", "4", "put", "own", "1")
     folder, plain = os.path.join(workspace.path, "backup"), os.path.join(workspace.path, "all")
     old.ctl("backup", "save", folder)
-    old.ctl("snapshot", "save", "--all", plain)
+    save_without_manifest(old.ctl, plain)
     new = workspace.node("new", groups="1,7,8")
     for path, group in (("site", "7"), ("later", "8")):
         new.ctl("mount", path, group)

@@ -114,14 +114,13 @@ def test_a_switch_between_two_snapshots_neither_loses_nor_doubles_keys(
     workspace: Workspace,
 ) -> None:
     node = _shop(workspace)
-    for command in (["backup", "save"], ["snapshot", "save", "--all"]):
-        for move in ROUND_TRIP:
-            backup = Path(workspace.path, f"{command[0]}-{move[0]}")
-            with _gate(workspace) as gate:
-                process = node.ctl_start("-t", "60s", *command, str(backup), "-o", "json")
-            _move_at_gate(node, gate, move)
-            check_equal(len(_output(process)), 3, "one record for each group")
-            _check_backup(node, backup, move[1])
+    for move in ROUND_TRIP:
+        backup = Path(workspace.path, f"backup-{move[0]}")
+        with _gate(workspace) as gate:
+            process = node.ctl_start("-t", "60s", "backup", "save", str(backup), "-o", "json")
+        _move_at_gate(node, gate, move)
+        check_equal(len(_output(process)), 3, "one record for each group")
+        _check_backup(node, backup, move[1])
 
 
 def test_a_scheduled_backup_has_a_subtree_that_switches_meanwhile_once(

@@ -37,7 +37,7 @@ def test_an_emptied_majority_does_not_replace_the_backup(workspace: Workspace) -
     _wait_for_directories(cluster)
     folder = Path(workspace.directory("all"))
     file = folder / "group-1.snapshot"
-    cluster.ctl("snapshot", "save", "--all", str(folder))
+    cluster.ctl("snapshot", "save", str(file))
     good = file.read_bytes()
     cluster.nodes[1].kill()
     _empty(cluster.nodes[number] for number in (2, 3))
@@ -46,11 +46,10 @@ def test_an_emptied_majority_does_not_replace_the_backup(workspace: Workspace) -
     node = cluster.nodes[2]
     until(lambda: node.ctl("put", "new", "1", code=None).code == 0, "the emptied nodes serve")
 
-    for target in ((str(file),), ("--all", str(folder))):
-        ran = node.ctl("snapshot", "save", *target, code=REFUSED)
-        check("choose another file or remove the old one" in ran.err, ran.err)
-        check_equal(_names(folder), [file.name])
-        check(file.read_bytes() == good, "the old backup is unchanged")
+    ran = node.ctl("snapshot", "save", str(file), code=REFUSED)
+    check("choose another file or remove the old one" in ran.err, ran.err)
+    check_equal(_names(folder), [file.name])
+    check(file.read_bytes() == good, "the old backup is unchanged")
 
     ran = node.ctl("snapshot", "save", str(file), "--consistency", "stale")
     check(f"{file.name}.kept-1" in ran.err, ran.err)
@@ -82,16 +81,16 @@ def test_other_and_restored_clusters_may_use_the_same_directory(workspace: Works
     folder = Path(workspace.directory("all"))
     first, second = workspace.node("first"), workspace.node("second")
     _fill(first)
-    first.ctl("snapshot", "save", "--all", str(folder))
-    ran = second.ctl("snapshot", "save", "--all", str(folder))
+    first.ctl("snapshot", "save", str(folder / "group-1.snapshot"))
+    ran = second.ctl("snapshot", "save", str(folder / "group-1.snapshot"))
     check("group-1.snapshot.kept-1" in ran.err, ran.err)
 
     restored = workspace.node("restored", start=False)
     lib.run([workspace.program("dtd"), "--restore", str(folder), "--data-dir", restored.data_dir])
     restored.start().ctl("get", "k0", code=3)  # the kept file was not restored
-    ran = restored.ctl("snapshot", "save", "--all", str(folder))
-    check("which was a backup of group 1 of cluster" in ran.err, ran.err)
-    check_equal(_names(folder), ["group-1.snapshot", "group-1.snapshot.kept-1"])
+    ran = restored.ctl("snapshot", "save", str(folder / "group-1.snapshot"))
+    check("it is a backup of group 1 of cluster" in ran.err, ran.err)
+    check_equal(_names(folder), [f"group-1.snapshot{end}" for end in ("", ".kept-1", ".kept-2")])
 
 
 if __name__ == "__main__":

@@ -105,19 +105,33 @@ def test_archives_of_other_programs_are_read_or_to_be_unpacked(workspace: lib.Wo
                 check("damaged" not in ran.err, ran.err)
 
 
-def test_a_pipeline_without_pipefail_gets_a_warning(workspace: lib.Workspace) -> None:
-    risky = ["a|b", "a || b | c", "/bin/sh -ec 'a | b'", "bash -o pipefail -c a | b"]
-    risky += ["a | b # pipefail", 'ssh far "a | b"', r"a \' | b", "a | b; set -o pipefail"]
-    safe = ["a || b", "a '|' \"|\" \\|", "a >| b", "a # b | c", "up.sh -c 'a|b'", "a '", "a \\"]
-    safe += ["bash -euo pipefail -c 'a | b'", "bash -c 'set -o pipefail; a | b'", "sh up 'a|b'"]
-    folder = workspace.directory("backups")
-    dtd = [workspace.program("dtd"), "--check-config", "--backup-dir", folder, "--backup-upload"]
-    for command in risky + safe:
-        check_equal("pipefail" in lib.run([*dtd, command]).err, command in risky, command)
-    node = workspace.node(backup_dir=folder, backup_upload="cat | wc")
-    node.wait_log("has a pipeline")
-    node.process.send_signal(signal.SIGHUP)
-    until(lambda: node.log().count("has a pipeline") == 2, "a reload warns too")
+def test_an_upload_fails_if_any_stage_fails_or_could_do_so_unseen(workspace: lib.Workspace) -> None:
+    fails = "{ cat > /dev/null; exit 3; }"
+    outcomes = {
+        "ended with exit code 3": [f"{fails} | cat", "(exit 3); cat > /dev/null"],
+        "could fail unnoticed": ["/bin/sh -ec 'cat | wc'", 'eval "cat | wc"', "tee >(wc)"],
+        "is uploaded": ["cat | wc", "bash -o pipefail -c 'cat | wc'", "false || wc # a | b"],
+    }
+    for said, commands in outcomes.items():
+        for command in commands:
+            name = f"node{len(os.listdir(workspace.path))}"
+            folder = workspace.directory(f"{name}-backups")
+            node = workspace.node(name, backup_dir=folder, backup_upload=command)
+            node.wait_log(said)
+            node.stop()
+            check_equal("is uploaded" in node.log(), said == "is uploaded", command)
+
+
+def test_a_new_cluster_is_backed_up_again_once_it_has_data(workspace: lib.Workspace) -> None:
+    folder = Path(workspace.path, "backups")
+    node = workspace.node(backup_dir=folder)
+    until(lambda: scheduled_backups(folder), "the first backup")
+    node.restart()
+    node.ctl("put", "k", "1")
+    until(lambda: len(scheduled_backups(folder)) == 2, "a backup with the key")
+    node.ctl("rm", "k")
+    node.ctl("backup", "restore", str(scheduled_backups(folder)[-1]))
+    check_equal(node.ctl("get", "k").text, "1")
 
 
 def test_a_job_needs_only_the_permission_backup(workspace):

@@ -216,10 +216,12 @@ def test_a_snapshot_file_leaves_out_messages_only_on_request(workspace: Workspac
     file, folder = Path(workspace.path, "file"), Path(workspace.path, "all")
     refused = workspace.node("refused", start=False)
     node.ctl("snapshot", "save", "-", code=4)
-    for path, flags in ((file, []), (folder, ["--all"])):
-        said = node.ctl("snapshot", "save", *flags, str(path), code=4).err
-        check("dtctl backup save" in said and not path.exists(), said)
-        node.ctl("snapshot", "save", *flags, str(path), "--keys-only")
+    said = node.ctl("snapshot", "save", str(file), code=4).err
+    check("dtctl backup save" in said and not file.exists(), said)
+    node.ctl("snapshot", "save", str(file), "--keys-only")
+    folder.mkdir()
+    shutil.copy(file, folder / "group-1.snapshot")
+    for path in file, folder:
         ctl_offline(workspace, "snapshot", "status", str(path), code=4)
         ctl_offline(workspace, "snapshot", "status", str(path), "--keys-only")
         check("dtctl backup save" in restore_backup(refused, path, code=1), "the remedy")
@@ -256,8 +258,11 @@ def test_a_restore_of_a_subtree_neither_skips_nor_harms_topics(workspace: Worksp
             said = node.ctl(*command, path, "--yes", code=4).err
             check(("whole topic" if command[0] == "backup" else "dtd --restore") in said, said)
         check_equal(node.ctl("get", "k").text, "changed")
-        check("occupied by topics" in node.ctl(*command, "d", "--yes").err, "d.taken is left out")
-        node.ctl(*command, ".", "--yes", "--keys-only")
+        check(
+            "a topic is there" in node.ctl(*command, "d", "--yes", code=1).err,
+            "d.taken is left out",
+        )
+        node.ctl(*command, ".", "--yes", "--keys-only", code=1)
         check_equal([node.ctl("get", key).text for key in ("k", "t.c")], ["saved", "0"])
         check_equal(node.ctl("ls", "-R", ".").lines, before)
     topic.verify(0, 20)

@@ -108,7 +108,7 @@ work t --consumer q -- true; queue add t q; queue set t q --lease 1m; queue show
 queue pause t q; queue resume t q; queue seek t q first; queue jobs t q; queue dead t q; queue redrive t q 1
 queue discard t q 1; lock k -- true; unlock k --force; elect k --observe
 session open; session ls; session keepalive 1; session close 1
-backup save b; snapshot take; snapshot save s; snapshot save --all a; import . --to k; export k e
+backup save b; snapshot take; snapshot save s; import . --to k; export k e
 cluster; status; info; ping; slow; usage; debug bundle
 node ls; node add 4; node drain 2; node remove 2; node replace 2 4; node settings; node set log-level debug
 balance; plan ls; plan show 1; plan follow 1; plan cancel 1; catalog show; catalog set balance yes; catalog rebuild

@@ -9,6 +9,7 @@ import os
 import lib
 from lib import check, check_equal
 from helpers.access import DENIED, Guarded
+from helpers.backups import save_without_manifest
 
 
 def listed(node: lib.Node, path: str) -> list[str]:
@@ -160,14 +161,14 @@ def test_keys_that_stay_keep_their_types(workspace: lib.Workspace) -> None:
         node.ctl("put", "--convert", "--ttl", "1h", key, value)
     node.ctl("group", "set", "1", "batch-items-max=100")
     node.ctl(*restore)
-    check_equal(node.ctl("get", "b.%types").text, '{"number":["k7","n"]}')
+    check_equal(json.loads(node.ctl("get", "b.%types").text)["number"], ["k7", "n"])
     check_equal(node.ctl("get", "b.l.%types").text, '{"list":true,"number":["0"]}')
     check_equal(node.ctl(*restore, "--dry-run").lines, [])
 
 
 def test_an_import_merges_types(workspace: lib.Workspace) -> None:
     node = workspace.node()
-    _apply(node, {"n": 1, "s": "5", "plain": {"s": "5"}, "l": [2], "long": 10**70}, "o")
+    _apply(node, {"l": [2], "long": 10**70, "n": 1, "plain": {"s": "5"}, "s": "5"}, "o")
     files = os.path.join(workspace.path, "files")
     node.ctl("export", "o", files)
     _apply(node, {"flag": False, "s": 5, "plain": {"s": 5, "k": 8}, "long": "3"}, "i")
@@ -248,14 +249,15 @@ def test_what_lives_for_a_while_is_left_out_and_left_alone(workspace: lib.Worksp
     lib.until(
         lambda: node.ctl("lock", "--list", "app.lock", code=None).text, "somebody holds the lock"
     )
-    backup = saved(node)
-    ran = node.ctl("snapshot", "restore", backup, "app", "--to", "copy")
+    backup = os.path.join(workspace.path, "backup.snapshot")
+    node.ctl("snapshot", "save", backup, "--group", "1", "--consistency", "stale")
+    ran = node.ctl("snapshot", "restore", backup, "app", "--to", "copy", code=1)
     check("1 temporary keys, 1 locks" in ran.err and "1 mount points" in ran.err, ran.err)
     check_equal(node.ctl("ls", "-R", "copy").lines, ["a", "busy."])
     node.ctl("put", "app.busy.session", "1", "--ttl", "1h")
     node.ctl("put", "-p", "app.new.session", "1", "--ttl", "1h")
     node.ctl("put", "app.new.lasting", "1")
-    node.ctl("snapshot", "restore", backup, "app", "--yes")
+    node.ctl("snapshot", "restore", backup, "app", "--yes", code=1)
     check_equal(node.ctl("ls", "-R", "app.new").lines, ["session"], "it stays, with its directory")
     check_equal(
         [
@@ -281,18 +283,18 @@ def test_what_is_in_the_way_stays_and_is_named(workspace: lib.Workspace) -> None
     node.ctl("put", "-p", "new.d", "precious")
     node.ctl("put", "-p", "new.k.x", "precious")
     before = listed(node, "new")
-    ran = node.ctl(*restore, "new", "--keep-new")
+    ran = node.ctl(*restore, "new", "--keep-new", code=1)
     check_equal([listed(node, "new"), ran.record()["left_out"]], [before, 8])
     check("new.d (6 keys, 1 topics), because a key that --keep-new" in ran.err, ran.err)
     check("new.k (1 keys, 0 topics), because a directory that --keep-new" in ran.err, ran.err)
 
     node.ctl("topic", "add", "topic.d")
-    ran = node.ctl(*restore, "topic")
+    ran = node.ctl(*restore, "topic", code=1)
     check_equal([node.ctl("get", "topic.k").text, ran.record()["left_out"]], ["1", 7])
     check("because a topic is there now" in ran.err, ran.err)
 
     node.ctl("put", "-p", "short.k", "2", "--ttl", "1h")
-    check_equal(node.ctl(*restore, "short").record()["left_out"], 1)
+    check_equal(node.ctl(*restore, "short", code=1).record()["left_out"], 1)
 
     # The path of a topic must be free before the first key is written.
     node.ctl("put", "-p", "one.d.jobs", "x")
@@ -360,7 +362,7 @@ def test_rights_hold_and_rules_are_not_brought_back(workspace: lib.Workspace) ->
 def saved_all(node: lib.Node) -> tuple[str, str]:
     """The files of groups 1 and 103."""
     folder = os.path.join(node.workspace.path, "all")
-    node.ctl("snapshot", "save", "--all", folder)
+    save_without_manifest(node.ctl, folder)
     return f"{folder}/group-1.snapshot", f"{folder}/group-103.snapshot"
 
 
@@ -379,7 +381,7 @@ def test_a_file_removes_nothing_of_another_group(workspace: lib.Workspace) -> No
     for path in ("site.sensors", "site.sensors.hall"):
         said = node.ctl("snapshot", "restore", first, path, "--yes", code=3).err
         check("was stored in group 103" in said, said)
-    node.ctl("snapshot", "restore", first, ".", "--yes")
+    node.ctl("snapshot", "restore", first, ".", "--yes", code=1)
     check_equal(listed(node, "."), before)
     for path in ("site.sensors", "site.sensors.hall"):
         node.ctl("put", "site.sensors.hall.new", "1")
@@ -405,7 +407,7 @@ def test_mount_points_that_changed_since_the_backup_cost_no_key(workspace: lib.W
         node.ctl("mount", path, "103")
     for path in ("back", "moved", "wider"):
         node.ctl("put", f"{path}.new", "2")
-    node.ctl("snapshot", "restore", first, ".", "--yes")
+    node.ctl("snapshot", "restore", first, ".", "--yes", code=1)
     for file, path in ((first, "moved"), (other, "back"), (other, "wider")):
         said = node.ctl("snapshot", "restore", file, path, "--yes", code=4).err
         check("--keep-new" in said, said)

@@ -80,7 +80,7 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     for code, *command in (
         (6, "backup", "save", folder, "--encrypt-to", key),
         (6, "backup", "verify", folder, "--decrypt-with", key),
-        (0, "snapshot", "save", file_of_keys, "--keys-only"),
+        (0, "snapshot", "save", file_of_keys, "--keys-only", "-g1", "--consistency=stale"),
         (0, "snapshot", "status", file_of_keys, "--keys-only"),
     ):
         said = node.ctl(*command, code=code).err

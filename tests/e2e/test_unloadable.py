@@ -89,7 +89,7 @@ def test_an_idle_node_replaces_a_snapshot_that_has_become_bad(workspace: Workspa
         (make_unloadable, WHY, ["snapshot", "take"]),
         (flip, "does not match its checksums", ["snapshot", "save", f"{saved}1"]),
         (cut, "end is damaged or missing", ["backup", "save", f"{saved}2"]),
-        (pathlib.Path.unlink, None, ["snapshot", "save", "--all", f"{saved}3"]),
+        (pathlib.Path.unlink, None, ["snapshot", "save", f"{saved}3"]),
     ):
         harm(file)
         if reason:

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_fetch.h"
 #include "dtkv/backup/backup_file.h"
-#include "dtkv/backup/backup_loose.h"
 #include "dtkv/backup/backup_replace.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/files/dtctl_backup.h"
@@ -87,10 +87,15 @@ static int s_fill (dtctl_source_t *source, backup_fetch_t *fetch, s_backup_t *ba
                         s_save, name);
         return DTCTL_EXIT_PRECONDITION;
     }
-    if (rc == DT_ERR_NO_QUORUM && fetch->catalog) {
-        dtctl_complain ("%s: group %" PRIu32 " is not saved: %s", s_save, fetch->group,
-                        fetch->why.text);
-    } else if (rc != 0 && source->exit_code == 0) {
+    // Without a quorum there is no backup save, so each group is then rescued by itself.
+    if (rc == 0 && fetch->mounted != 0 &&
+        !(source->ctl->read_mode == DT_READ_STALE && dtctl_args_has (&source->ctl->args, "group"))) {
+        dtctl_complain ("%s: %s is not saved: the tree is sharded, and a snapshot file would lack "
+                        "the keys in group %" PRIu32 ". Use dtctl backup save",
+                        s_save, name, fetch->mounted);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    if (rc != 0 && source->exit_code == 0) {
         dtctl_complain ("%s: the backup is not complete: %s; run the command again", s_save,
                         fetch->why.text);
     }
@@ -142,107 +147,6 @@ static int s_save_one (dtctl_source_t *source, const char *name)
     return rc;
 }
 
-// --- all groups ----------------------------------------------------------------------------------
-
-// Make the directory of many snapshots, so that it survives a power cut. *made: it was not there.
-static int s_make_folder (const char *folder, bool *made)
-{
-    dt_buffer_t parent = {0};
-    int error = mkdir (folder, 0700) == 0 ? 0 : errno;
-    *made = error == 0;
-    if (error == EEXIST) {
-        return 0; // whatever it is: writing below it tells
-    }
-    if (error == 0) {
-        dt_buffer_printf (&parent, "%s/..%c", folder, 0);
-        error = dtctl_target_sync_folder ((const char *) parent.data);
-        dt_buffer_deinit (&parent);
-    }
-    if (error) {
-        dtctl_complain ("%s: cannot create %s: %s", s_save, folder, strerror (error));
-        return DTCTL_EXIT_ERROR;
-    }
-    return 0;
-}
-
-// Show each group once, however often it was saved.
-static void s_report (dtctl_t *ctl, const backup_loose_t *self, int rc)
-{
-    dt_buffer_t failed = {0};
-    for (size_t i = 0; i < self->known.count; i++) {
-        const uint32_t id = self->known.ids[i];
-        const backup_group_t *group = backup_manifest_group (&self->saved, id);
-        dtctl_output_simple (ctl->out, "group %" PRIu32 ": %s", id, group ? "" : "not saved\n");
-        if (group) {
-            (void) s_show (ctl, "saved", group->index, group->bytes);
-        } else {
-            dt_buffer_printf (&failed, "%s%" PRIu32, failed.bytes ? ", " : "", id);
-        }
-    }
-    if (failed.bytes > 0 && rc == DTCTL_EXIT_UNAVAILABLE && ctl->read_mode != DT_READ_STALE) {
-        dtctl_complain ("%s: wait longer with --timeout, or save the old data of a group that has "
-                        "no quorum with --consistency stale",
-                        s_save);
-    }
-    if (failed.bytes > 0) {
-        dtctl_complain ("%s: the backup is not complete; groups that were not saved: %.*s", s_save,
-                        (int) failed.bytes, (const char *) failed.data);
-    }
-    dt_buffer_deinit (&failed);
-}
-
-static int s_save_group (void *source, backup_fetch_t *fetch, const char *file)
-{
-    bool is_output = false;
-    return s_save_as (source, fetch, file, &is_output);
-}
-
-static int s_save_groups (dtctl_source_t *source, const char *folder)
-{
-    backup_loose_t loose = {.directory = folder,
-                            .source = &source->save.source,
-                            .catalog = &source->save.view.catalog,
-                            .env = &source->env,
-                            .is_stale = source->ctl->read_mode == DT_READ_STALE,
-                            .is_interrupted = dtctl_interrupted,
-                            .save = s_save_group,
-                            .context = source};
-    const int rc = dtctl_backup_exit_of (backup_loose_save (&loose));
-    s_report (source->ctl, &loose, rc);
-    backup_loose_deinit (&loose);
-    return rc;
-}
-
-// Save every group of the cluster, each as it is when its turn comes.
-static int s_save_all (dtctl_source_t *source, const char *folder)
-{
-    if (strcmp (folder, "-") == 0) {
-        return dtctl_usage (source->ctl, "--all writes a file for each group: give a directory");
-    }
-    if (backup_dir_is_managed (folder)) {
-        dtctl_complain ("%s: %s holds a backup with a manifest, which --all would damage; use dtctl "
-                        "backup save, or choose another directory",
-                        s_save, folder);
-        return DTCTL_EXIT_PRECONDITION;
-    }
-    bool made = false;
-    int rc = dtctl_source_survey (source);
-    rc = rc ? rc : s_make_folder (folder, &made);
-    if (rc == 0) {
-        rc = s_save_groups (source, folder);
-        save_source_note_gaps (&source->save);
-    }
-    backup_why_t why;
-    if (save_source_lacks_groups (&source->save, &why)) {
-        dtctl_complain ("%s: the backup is not complete: %s", s_save, why.text);
-        rc = rc ? rc : DTCTL_EXIT_UNAVAILABLE;
-    }
-    if (rc != 0 && made) {
-        (void) rmdir (folder); // stays if a group is in it
-    }
-    return rc;
-}
-
 // --- the command ---------------------------------------------------------------------------------
 
 static bool s_is_directory (const char *name)
@@ -265,7 +169,6 @@ static int dtctl_snapshot (dtctl_t *self)
     const char *verb = self->args.arguments[0];
     const char *name = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
     bool save = strcmp (verb, "save") == 0;
-    bool all = dtctl_args_has (&self->args, "all");
     bool reads_directory = !save && s_is_directory (name);
     if (dtctl_args_has (&self->args, "decrypt-with") && !reads_directory) {
         return dtctl_usage (self, "--decrypt-with applies only to status and restore, with a "
@@ -274,15 +177,15 @@ static int dtctl_snapshot (dtctl_t *self)
     if (dtctl_args_has (&self->args, "keys-only") && !name) {
         return dtctl_usage (self, "--keys-only applies only to save, status and restore");
     }
-    if (strcmp (verb, "status") == 0 && name && !all) {
+    if (strcmp (verb, "status") == 0 && name) {
         return dtctl_backup_verify (self, "snapshot status", name, !reads_directory);
     }
-    if (strcmp (verb, "restore") == 0 && self->args.arguments_count == 3 && !all) {
+    if (strcmp (verb, "restore") == 0 && self->args.arguments_count == 3) {
         return dtctl_backup_restore (self, "snapshot restore", name, !reads_directory, self->args.arguments[2]);
     }
     if (save != (name != NULL) || self->args.arguments_count > 2 ||
-        (!save && (all || strcmp (verb, "take") != 0))) {
-        return dtctl_usage (self, "use snapshot take, snapshot save FILE, snapshot save --all DIR, "
+        (!save && strcmp (verb, "take") != 0)) {
+        return dtctl_usage (self, "use snapshot take, snapshot save FILE, "
                                   "snapshot status FILE or snapshot restore FILE PATH");
     }
     int rc = dtctl_connect (self);
@@ -292,14 +195,13 @@ static int dtctl_snapshot (dtctl_t *self)
     dtctl_catch_signals ();
     dtctl_source_t source;
     dtctl_source_init (&source, self, save ? s_save : "snapshot take");
-    rc = !save ? s_take_only (&source) : all ? s_save_all (&source, name) : s_save_one (&source, name);
+    rc = !save ? s_take_only (&source) : s_save_one (&source, name);
     dtctl_source_deinit (&source);
     return rc;
 }
 
 // clang-format off
 static const dtctl_flag_t s_snapshot_flags[] = {
-    {"all", 0, NULL, "save: back up every group of the cluster", false},
     {"decrypt-with", 0, "FILE", "status, restore: the key file that opens an encrypted backup",
      false},
     {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
@@ -311,28 +213,27 @@ static const dtctl_flag_t s_snapshot_flags[] = {
 };
 
 const dtctl_command_t dtctl_command_snapshot = {
-    "snapshot", DTCTL_SECTION_BACKUP, "take | save FILE | save --all DIR | status FILE | restore FILE PATH",
+    "snapshot", DTCTL_SECTION_BACKUP, "take | save FILE | status FILE | restore FILE PATH",
     "take, save, verify or restore a snapshot",
     "take                make the node write a snapshot to its own disk\n"
     "save FILE           back up the group to FILE while writes continue; - is standard output\n"
-    "save --all DIR      back up every group of the cluster, with one file per group in DIR\n"
     "status FILE         verify a backup without contacting a node; exit code 9 if it is damaged\n"
     "restore FILE PATH   restore the subtree at PATH from a backup into the running cluster\n"
     "\n"
     "A backup contains every write that was acknowledged before the backup began. For that reason,\n"
     "`snapshot save` fails on a node that is lagging or cut off from the others. To save that node's\n"
     "data anyway, give --consistency stale.\n"
-    "FILE is replaced atomically and only its owner can read it. To create a new cluster from FILE\n"
-    "or DIR, use `dtd --restore`. If the backup does not contain group 1, also pass --groups\n"
-    "to dtd, with the ids of the groups in the backup.\n"
+    "FILE is replaced atomically and only its owner can read it. To create a new cluster from FILE,\n"
+    "use `dtd --restore`. If the backup does not contain group 1, also pass --groups to dtd, with\n"
+    "the id of the group in the backup.\n"
     "\n"
     "If FILE already holds a backup of the same group with a higher index than the new backup, the\n"
     "cluster may have lost data. In that case, dtctl either fails with exit code 4 or keeps the old\n"
     "file as FILE.kept-N. Its message tells you which of the two happened.\n"
     "\n"
-    "If `snapshot save --all` cannot save a group, it saves the other groups, reports the group that\n"
-    "failed, and exits with an error. `dtctl backup save` instead saves all groups or none.\n"
-    "With a directory from either command as FILE, `status` and `restore` work like `backup verify`\n"
+    "A file holds one group. If that has mount points, `save` fails with exit code 4; use\n"
+    "`dtctl backup save`. To rescue such a group without a quorum, give both --group and\n"
+    "--consistency stale. With a directory as FILE, `status` and `restore` work like `backup verify`\n"
     "and `backup restore`.\n"
     "\n"
     "`snapshot restore` uses ordinary writes. It splits the changes into several transactions if they\n"

@@ -11,6 +11,7 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_rights.h"
 #include "storage/vfs/unlink_posix.h"
 
 enum {
@@ -196,18 +197,6 @@ int dtctl_target_write (const dtctl_target_t *self, const void *data, size_t byt
     return 0;
 }
 
-void dtctl_target_keep_rights (int fd, const struct stat *before, mode_t allowed)
-{
-    struct stat own;
-    mode_t rights = before->st_mode & allowed & 0777;
-    if (fstat (fd, &own) == 0 && (own.st_uid != before->st_uid || own.st_gid != before->st_gid) &&
-        fchown (fd, before->st_uid, before->st_gid) != 0 &&
-        fchown (fd, (uid_t) -1, before->st_gid) != 0) {
-        rights &= ~(mode_t) S_IRWXG; // they were another group's
-    }
-    fchmod (fd, rights);
-}
-
 // Some things have nothing to sync: pipes, many devices.
 static int s_sync (int fd)
 {
@@ -253,10 +242,10 @@ static int s_put_in_place (dtctl_target_t *self)
 
 int dtctl_target_finish (dtctl_target_t *self)
 {
-    if (self->draft && self->replaces) {
-        dtctl_target_keep_rights (self->fd, &self->before, self->is_secret ? 0600 : 0770);
-    }
-    int error = s_sync (self->fd);
+    int error = self->draft && self->replaces ? backup_rights_keep (self->fd, AT_FDCWD, self->path,
+                                                                    self->is_secret ? 0600 : 0770)
+                                              : 0;
+    error = error ? error : s_sync (self->fd);
     error = close (self->fd) != 0 && error == 0 ? errno : error;
     self->fd = -1;
     if (error == 0 && self->draft) {

@@ -2,7 +2,7 @@
 //
 // A regular file is there whole and on the disk, or as it was before: it is written beside its
 // place (NAME.PID.part) and renamed. Links are followed to it and stay. Only its owner may read a
-// new one; one that is replaced keeps its owner, its group and their rights.
+// new one; one that is replaced keeps its owner, its group, their rights and its ACL.
 //
 // A pipe, a device and an open descriptor (`-`, /dev/stdout, /dev/fd/N) are written to as they are;
 // they are never renamed over or removed.
@@ -43,9 +43,6 @@ void dtctl_target_abandon (dtctl_target_t *self);
 
 // Is it what another descriptor writes to, such as standard output?
 bool dtctl_target_is (const dtctl_target_t *self, int fd);
-
-// Give a file that replaces another its owner, group and rights, at most `allowed` of these.
-void dtctl_target_keep_rights (int fd, const struct stat *before, mode_t allowed);
 
 // Have a directory's entries on the disk, so that new ones survive a power cut.
 int dtctl_target_sync_folder (const char *folder);

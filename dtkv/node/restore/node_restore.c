@@ -58,6 +58,7 @@ typedef struct {
     dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
     backup_trees_t outlines; // Of the restored groups, unless there is a reader.
     size_t unfinished;       // Their topics whose own restore was not finished.
+    size_t missing;          // The groups that the new directory lacks.
     bool has_loss;           // Damage has cost a restored group entries or messages.
 } restore_t;
 
@@ -588,33 +589,6 @@ static int s_restore_directory (restore_t *self, const char *path)
     return rc;
 }
 
-static int s_restore (restore_t *self, const char *backup)
-{
-    int rc = s_check_empty (self);
-    if (rc != 0) {
-        return rc;
-    }
-    rc = node_backup_is_directory (backup) ? s_restore_directory (self, backup)
-                                           : s_restore_group (self, backup, NULL);
-    if (rc == 0) {
-        rc = node_restore_share_save (&self->share, self->vfs, self->identity.cluster_id);
-    }
-    if (rc == 0) {
-        rc = s_write_times (self);
-    }
-    dt_buffer_deinit (&self->times);
-    if (rc == 0) {
-        rc = s_finish (self);
-    }
-    if (rc != 0 && self->identity.group_id != 0) {
-        dt_log_error (self->env, s_part,
-                      "the restore into %s is incomplete, and no node can start from it; remove "
-                      "the directory",
-                      self->config->data_dir);
-    }
-    return rc;
-}
-
 // Name each group that the new directory lacks. Returns how many there are.
 static size_t s_name_missing (const restore_t *self)
 {
@@ -647,10 +621,60 @@ static size_t s_name_missing (const restore_t *self)
     return missing;
 }
 
+// Only --groups may leave a group out. The mount points in a backup with a manifest lead to no group only
+// if they did so in the cluster.
+static int s_check_groups (restore_t *self)
+{
+    self->missing = s_name_missing (self);
+    bool lacks = false;
+    for (size_t i = 0; i < self->groups.count; i++) {
+        const node_backup_group_t *group = &self->groups.items[i];
+        lacks |=
+            !group->restored && node_restore_share_fate (&self->share, group) == NODE_RESTORE_HERE;
+    }
+    const bool has_manifest = self->reader && backup_reader_has_manifest (self->reader);
+    if (!lacks && (self->missing == 0 || self->config->restores_named_only || has_manifest)) {
+        return 0;
+    }
+    dt_log_error (self->env, s_part,
+                  "the backup lacks %zu of the groups, as listed above. Use a backup from dtctl "
+                  "backup save. To do without those groups, list only the others in --groups",
+                  self->missing);
+    return DT_ERR_NOT_FOUND;
+}
+
+static int s_restore (restore_t *self, const char *backup)
+{
+    int rc = s_check_empty (self);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = node_backup_is_directory (backup) ? s_restore_directory (self, backup)
+                                           : s_restore_group (self, backup, NULL);
+    rc = rc ? rc : s_check_groups (self);
+    if (rc == 0) {
+        rc = node_restore_share_save (&self->share, self->vfs, self->identity.cluster_id);
+    }
+    if (rc == 0) {
+        rc = s_write_times (self);
+    }
+    dt_buffer_deinit (&self->times);
+    if (rc == 0) {
+        rc = s_finish (self);
+    }
+    if (rc != 0 && self->identity.group_id != 0) {
+        dt_log_error (self->env, s_part,
+                      "the restore into %s is incomplete, and no node can start from it; remove "
+                      "the directory",
+                      self->config->data_dir);
+    }
+    return rc;
+}
+
 static void s_report (restore_t *self)
 {
     node_restore_share_warn (&self->share, self->identity.group_id != 0);
-    size_t missing = s_name_missing (self);
+    const size_t missing = self->missing;
     backup_defects_t defects = {.unfinished = self->unfinished};
     if (self->reader) {
         (void) backup_reader_find_disputes (self->reader);

@@ -32,7 +32,7 @@ restore_obstacle_t *restore_obstacles_find (restore_t *self, uint32_t group, dt_
     return NULL;
 }
 
-// Only a snapshot file leaves out what is behind mount points, and that is expected of it.
+// Only a snapshot file leaves out what is behind mount points.
 void restore_obstacles_tell (restore_t *self)
 {
     size_t paths = 0;
@@ -55,15 +55,12 @@ void restore_obstacles_tell (restore_t *self)
             }
         }
     }
-    if (paths > 0 &&
-        !self->keeps_new) { // Released scripts know this by its words, and get exit code 0.
+    self->is_incomplete |= self->left_out > 0;
+    if (self->left_out > 0) {
         service_note (self->caller,
-                      "left out: %" PRIu64 " keys whose paths are now occupied by topics, locks, "
-                      "temporary keys or mount points",
+                      "the restore is incomplete: %" PRIu64 " keys and topics are left out; remove "
+                      "what is in their way and run it again, or restore them elsewhere with --to",
                       self->left_out);
-    } else if (paths > NAMED_MAX) {
-        service_note (self->caller, "left out in all: %" PRIu64 " keys and topics at %zu paths",
-                      self->left_out, paths);
     }
 }
 

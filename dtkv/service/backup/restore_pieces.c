@@ -433,6 +433,22 @@ static bool s_leaves_out (const s_job_t *self, const restore_piece_t *piece)
     return false;
 }
 
+// A snapshot file lacks the subtrees that were in other groups.
+static void s_note_shards (const s_job_t *self, const restore_piece_t *piece)
+{
+    for (uint32_t i = 0; i < piece->saved->mounts.count; i++) {
+        const dtkv_mount_t *mount = dtkv_mounts_at (&piece->saved->mounts, i);
+        if (mount->group != 0 && dtkv_path_is_below (mount->path, mount->path_bytes,
+                                                     piece->from.data, piece->from.bytes)) {
+            service_note (self->caller,
+                          "%.*s is left out: it was in group %" PRIu32
+                          ", which this file lacks; use a backup from dtctl backup save",
+                          (int) mount->path_bytes, (const char *) mount->path, mount->group);
+            self->restore->is_incomplete = true;
+        }
+    }
+}
+
 static int s_plan_piece (s_job_t *self, size_t number)
 {
     restore_piece_t *piece = &self->pieces[number];
@@ -441,6 +457,9 @@ static int s_plan_piece (s_job_t *self, size_t number)
         return 0;
     }
     int rc = s_locate (self, piece);
+    if (rc == 0 && self->is_file) {
+        s_note_shards (self, piece);
+    }
     if (rc != 0 || self->is_file) {
         return rc ? rc : s_plan_keys (self, piece);
     }

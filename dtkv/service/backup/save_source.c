@@ -91,7 +91,8 @@ int save_source_survey (save_source_t *self, backup_why_t *why)
     return 0;
 }
 
-bool save_source_lacks_groups (const save_source_t *self, backup_why_t *why)
+// Whether the last survey has certainly missed groups, whose ids are not known. *why then says so.
+static bool s_lacks_groups (const save_source_t *self, backup_why_t *why)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
     char rivalry[CLUSTER_TEXT_BYTES];
@@ -252,7 +253,7 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
     save_source_t *self = context;
     int rc = save_source_survey (self, why);
     rc = rc || self->home.client ? rc : s_check_node_calls (self, why);
-    if (rc == 0 && save_source_lacks_groups (self, why)) {
+    if (rc == 0 && s_lacks_groups (self, why)) {
         rc = DT_ERR_NOT_READY;
     }
     if (rc == 0) {

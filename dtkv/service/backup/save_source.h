@@ -60,9 +60,6 @@ void save_source_deinit (save_source_t *self);
 // Fill the view. Returns 0 or a DT_ERR_* code, as the following functions do.
 int save_source_survey (save_source_t *self, backup_why_t *why);
 
-// Whether the last survey has certainly missed groups, whose ids are not known. *why then says so.
-bool save_source_lacks_groups (const save_source_t *self, backup_why_t *why);
-
 // Make a note if a node that did not answer the last survey could hide a group.
 void save_source_note_gaps (const save_source_t *self);
 

@@ -2,6 +2,8 @@
 
 import os
 import re
+import shutil
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 from unittest import mock
@@ -20,6 +22,17 @@ def restore_backup(node: Node, folder: Path, *flags: str, code: int = 0) -> str:
     for key, value in {"data_dir": node.data_dir, **node.settings}.items():
         arguments += ["--" + key.replace("_", "-"), str(value)]
     return lib.run(arguments, code=code).err
+
+
+def save_without_manifest(ctl: Callable[..., lib.Ran], folder: str | Path) -> lib.Ran:
+    """Make a directory as `snapshot save --all` of releases up to 0.6.0 did."""
+    whole = Path(f"{folder}.whole")
+    ran = ctl("backup", "save", str(whole))
+    os.makedirs(folder, exist_ok=True)
+    for file in whole.glob("group-*.snapshot"):
+        shutil.copy(file, folder)
+    shutil.rmtree(whole)
+    return ran
 
 
 def scheduled_backups(folder: Path) -> list[Path]:

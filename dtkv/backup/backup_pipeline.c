@@ -1,4 +1,4 @@
-#include "dtkv/dtd/dtd_pipeline.h"
+#include "dtkv/backup/backup_pipeline.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -31,10 +31,10 @@ static bool s_is (const char *word, const char *pattern)
 }
 
 // Quoted text counts only if it is given to another shell.
-static bool s_hides_failure (const char *at, int depth)
+static bool s_hides_failure (const char *at, bool has_pipefail, int depth)
 {
     char *word = dt_malloc (strlen (at) + 1);
-    bool hides = false, has_pipefail = false;
+    bool hides = false;
     struct {
         bool is_set, is_shell, takes_script, has_pipefail;
     } command = {0};
@@ -44,13 +44,14 @@ static bool s_hides_failure (const char *at, int depth)
             end = strchrnul (at, '\n');
         } else if (end == at) {
             end += strchr ("|>", *at) && at[1] == '|' ? 2 : 1;
-            hides = *at == '|' && at[1] != '|' && !has_pipefail;
+            hides = (*at == '|' && at[1] != '|' && !has_pipefail) ||
+                    (strchr ("<>", *at) && at[1] == '(');
             if (strchr ("\n;&|", *at)) {
                 memset (&command, 0, sizeof command);
             }
         } else {
             hides = command.takes_script && !command.has_pipefail && depth < NESTED_SHELLS_MAX &&
-                    s_hides_failure (word, depth + 1);
+                    s_hides_failure (word, false, depth + 1);
             command.is_set |= s_is (word, "set");
             command.is_shell |= s_is (word, "?(*/)?(a|ba|da|k|z)sh");
             command.takes_script |= s_is (word, command.is_shell ? "-*c*" : "?(*/)@(ssh|eval)");
@@ -63,11 +64,7 @@ static bool s_hides_failure (const char *at, int depth)
     return hides;
 }
 
-void dtd_pipeline_warn (const char *command, const dt_env_t *env)
+bool backup_pipeline_hides_failure (const char *command, bool has_pipefail)
 {
-    if (s_hides_failure (command, 0)) {
-        dt_log_warn (env, "dtd",
-                     "backup-upload has a pipeline, so a backup can count as uploaded although a "
-                     "command before the last one has failed; use bash -o pipefail -c 'A | B'");
-    }
+    return s_hides_failure (command, has_pipefail, 0);
 }
