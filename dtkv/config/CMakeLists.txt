@@ -17,6 +17,7 @@ find_path (DT_MUSTACHE_INCLUDE mustache.hpp PATH_SUFFIXES kainjow)
 if (NOT DT_MUSTACHE_INCLUDE)
     dt_give_up (kainjow/mustache.hpp)
 endif ()
-dt_library (dt_template SOURCES config_jq.c config_jq_source.cpp config_jq_value.c config_template.cpp
+dt_library (dt_template SOURCES config_jq.c config_jq_source.cpp config_jq_value.c config_output.c
+                                config_template.cpp
             LINK dt_config ${DT_JQ_LIBRARY} m)
 target_include_directories (dt_template SYSTEM PRIVATE ${DT_JQ_INCLUDE} ${DT_MUSTACHE_INCLUDE})

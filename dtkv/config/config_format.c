@@ -16,7 +16,6 @@ enum {
     HOLDS_BYTE_NAMES = 1 << 9,
     HOLDS_ANY_ROOT = 1 << 10,
     HOLDS_DOCUMENTS = 1 << 11,
-    HOLDS_NO_ORDER = 1 << 12, // Its consumers read the names into a table.
     HOLDS_ALL_TYPES = HOLDS_TYPED | HOLDS_NULL | HOLDS_DATETIME, // if only as text
 };
 
@@ -43,9 +42,9 @@ static const s_format_t FORMATS[] = {
     [CONFIG_FORMAT_TOML] = {"toml", config_toml_read, config_toml_write,
         .holds = HOLDS_TYPED | HOLDS_DATETIME, .files = "*.toml "},
     [CONFIG_FORMAT_ENV] = {"env", config_env_read, config_env_write,
-        .holds = HOLDS_NO_ORDER, .files = "*.env "},
+        .files = "*.env "},
     [CONFIG_FORMAT_PROPERTIES] = {"properties", config_properties_read, config_properties_write,
-        .holds = HOLDS_ALL_TYPES | HOLDS_DOCUMENTS | HOLDS_NO_ORDER, .files = "*.properties "},
+        .holds = HOLDS_ALL_TYPES | HOLDS_DOCUMENTS, .files = "*.properties "},
     [CONFIG_FORMAT_INI] = {"ini", config_ini_read, .holds = HOLDS_NULL, .files = "*.ini "},
     [CONFIG_FORMAT_PHP] = {"php", config_ini_read, .holds = HOLDS_ALL_TYPES,
         .files = "php.ini php.ini-* php-*.ini .user.ini php-fpm.conf conf.d/*php*.ini "
@@ -67,9 +66,9 @@ static const s_format_t FORMATS[] = {
                  ".eslintrc.json appsettings*.json .vscode/*.json ",
         .family = CONFIG_FORMAT_JSON},
     [CONFIG_FORMAT_CONSUL] = {"consul", config_consul_read, config_consul_write,
-        .holds = HOLDS_BYTES | HOLDS_NO_ORDER, .files = ""},
+        .holds = HOLDS_BYTES, .files = ""},
     [CONFIG_FORMAT_ETCD] = {"etcd", config_etcd_read, config_etcd_write,
-        .holds = HOLDS_BYTES | HOLDS_BYTE_NAMES | HOLDS_NO_ORDER, .files = ""},
+        .holds = HOLDS_BYTES | HOLDS_BYTE_NAMES, .files = ""},
 };
 // clang-format on
 
@@ -342,7 +341,6 @@ static int s_finish (config_reader_t *reader)
                      reader->root->count);
     }
     reader->root->marks |= FORMATS[reader->format].mark;
-    reader->root->is_unordered = FORMATS[reader->format].holds & HOLDS_NO_ORDER;
     s_keep_order (reader);
     if (reader->options->notes) {
         s_note_references (reader);

@@ -22,27 +22,22 @@
 
 #define S_NOT_JSON "fromjson needs JSON text"
 
-enum { S_KEYS_BYTES = 300 }; // A warning counts further keys instead of naming them.
-
 extern char **environ;
 
 struct config_jq_root {
     const config_value_t *document;
     jv value;
     jv null_names; // An object with the names that have a null. Items of lists have the empty name.
-    jv false_texts; // [STRING, PATH] for each stored text false, by the address of the string.
-    jv false_keys;  // An object with the paths of those that have been a condition.
     bool has_secrets;
 };
 
 struct config_jq {
     jq_state *state;
-    jv message;              // The first error of the compiler, or the prelude's latest request.
-    jv refusal;              // The first error of the run that `try` must not hide, or null.
-    config_jq_root_t *root;  // During a run.
-    bool has_null_input;     // The run's input is a stored null, and not a missing value.
-    bool may_retract;        // The refusal is the answer to the latest request.
-    config_error_t *warning; // During a run.
+    jv message;             // The first error of the compiler, or the prelude's latest request.
+    jv refusal;             // The first error of the run that `try` must not hide, or null.
+    config_jq_root_t *root; // During a run.
+    bool has_null_input;    // The run's input is a stored null, and not a missing value.
+    bool may_retract;       // The refusal is the answer to the latest request.
 };
 
 // On the way out of jq.
@@ -76,37 +71,6 @@ static jv s_number (const config_value_t *value, bool seals)
                     : jv_string (value->text);
 }
 
-// jq passes a string on without copying it, so its address tells where it came from.
-static jv s_address (jv string)
-{
-    return jv_string_fmt ("%p", (const void *) jv_string_value (string));
-}
-
-static jv s_enter_text (config_jq_root_t *root, const config_value_t *value)
-{
-    jv string = s_string (config_text (value));
-    const config_value_t *top = config_is_one_of (config_text (value), "false") ? value : NULL;
-    while (top && top != root->document) {
-        top = top->parent;
-    }
-    if (top) { // Other names may be made of secret values.
-        dt_buffer_t path = {0};
-        config_value_path (value, &path);
-        jv name = jv_string_sized (config_span (&path).data, (int) path.bytes);
-        root->false_texts = jv_object_set (root->false_texts, s_address (string),
-                                           JV_ARRAY (jv_copy (string), name));
-        dt_buffer_deinit (&path);
-    }
-    return string;
-}
-
-static void s_note_false (config_jq_root_t *root, jv string)
-{
-    jv entry = jv_object_get (jv_copy (root->false_texts), s_address (string));
-    jv path = jv_is_valid (entry) ? jv_array_get (entry, 1) : jv_string ("a computed value");
-    root->false_keys = jv_object_set (root->false_keys, path, jv_true ());
-}
-
 static jv s_environment (void)
 {
     jv result = jv_object ();
@@ -128,7 +92,7 @@ static jv s_enter (config_jq_root_t *root, const config_value_t *value, bool sea
         return value->type == CONFIG_NUMBER    ? s_number (value, seals)
                : value->type == CONFIG_BOOLEAN ? jv_bool (*value->text == 't')
                : value->type == CONFIG_NULL    ? jv_null ()
-                                               : s_enter_text (root, value);
+                                               : s_string (config_text (value));
     }
     const bool is_map = value->type == CONFIG_MAP;
     jv result = is_map ? jv_object () : jv_array ();
@@ -244,16 +208,6 @@ static config_value_t *s_take (const config_jq_t *self, jv value, jv *failure)
     return result;
 }
 
-static void s_warn (config_jq_t *self, const char *cause)
-{
-    char *text = self->warning->text;
-    const size_t bytes = strlen (text);
-    if (!strstr (text, cause)) {
-        snprintf (text + bytes, sizeof self->warning->text - bytes, "%s%s", bytes ? "; " : "",
-                  cause);
-    }
-}
-
 static jv s_parse (config_jq_t *self, const config_value_t *text)
 {
     config_value_t *parsed;
@@ -272,13 +226,11 @@ static jv s_answer_string (config_jq_t *self, const char *function, jv string)
     const config_span_t text = config_jq_span (string);
     config_value_t *value =
         config_jq_read (*function == 'n' ? CONFIG_NUMBER : CONFIG_BOOLEAN, text);
-    if (*function == 't' && config_is_one_of (text, "false")) {
-        s_note_false (self->root, string);
-    } else if (*function == 't' && value && *value->text == 'f') {
-        s_warn (self, "a condition " CONFIG_JQ_DOUBT);
-        config_value_destroy (&value);
-    }
-    jv result = value ? s_enter (self->root, value, true) : jv_copy (string);
+    const bool is_doubtful =
+        *function == 't' && value && *value->text == 'f' && !config_is_one_of (text, "false");
+    jv result = is_doubtful ? jv_invalid_with_msg (jv_string ("a condition " CONFIG_JQ_DOUBT))
+                : value     ? s_enter (self->root, value, true)
+                            : jv_copy (string);
     config_value_destroy (&value);
     jv_free (string);
     return result;
@@ -294,10 +246,6 @@ static jv s_answer (config_jq_t *self, const char *function, const config_value_
     }
     if (strcmp (function, "fail") == 0) {
         return jv_invalid_with_msg (jv_string (value->text));
-    }
-    if (strcmp (function, "warn") == 0) {
-        s_warn (self, value->text);
-        return jv_true ();
     }
     if (strcmp (function, "retract") == 0) {
         if (self->may_retract) {
@@ -438,8 +386,6 @@ config_jq_root_t *config_jq_root_new (const config_value_t *document)
     config_jq_root_t *self = dt_zalloc (1, sizeof *self);
     self->document = document;
     self->null_names = jv_object ();
-    self->false_texts = jv_object ();
-    self->false_keys = jv_object ();
     self->value = s_enter (self, document, true);
     return self;
 }
@@ -448,8 +394,6 @@ void config_jq_root_destroy (config_jq_root_t *self)
 {
     jv_free (self->value);
     jv_free (self->null_names);
-    jv_free (self->false_texts);
-    jv_free (self->false_keys);
     free (self);
 }
 
@@ -475,8 +419,6 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
 {
     self->root = root;
     self->may_retract = false;
-    self->warning = error;
-    *error->text = 0;
     self->refusal = jv_null ();
     self->has_null_input = input && input->type == CONFIG_NULL;
     jv name = item ? s_string (config_name (item)) : jv_null ();
@@ -504,20 +446,4 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
         config_value_destroy (&results);
     }
     return results;
-}
-
-void config_jq_root_false_keys (const config_jq_root_t *self, dt_buffer_t *out)
-{
-    jv keys = jv_keys (jv_copy (self->false_keys));
-    const int count = jv_array_length (jv_copy (keys));
-    int shown = 0;
-    for (; shown < count && out->bytes < S_KEYS_BYTES; shown++) {
-        jv key = jv_array_get (jv_copy (keys), shown);
-        dt_buffer_printf (out, "%s%s", shown ? ", " : "", jv_string_value (key));
-        jv_free (key);
-    }
-    if (shown < count) {
-        dt_buffer_printf (out, " and %d more", count - shown);
-    }
-    jv_free (keys);
 }

@@ -10,7 +10,8 @@
 #include "dtkv/config/config_value.h"
 
 #define CONFIG_JQ_DOUBT                                                                            \
-    "is text such as off or no, which counts as true; store false, or test it with == true"
+    "is a value such as off, no or 0, which may or may not mean false; store it with put --type "  \
+    "boolean, or compare it with == true or != null"
 
 typedef struct config_jq config_jq_t;
 typedef struct config_jq_root config_jq_root_t;
@@ -25,12 +26,8 @@ void config_jq_root_destroy (config_jq_root_t *self);
 
 // Return a list of all results, which the caller owns. `input` is `.`, `first` is $_first, and the
 // name of `item` is $name; each may be NULL. NULL: `error` has the cause without a place.
-// Otherwise it has the warnings.
 config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
                                const config_value_t *input, const config_value_t *first,
                                const config_value_t *item, config_error_t *error);
-
-// List the keys whose text false has been a condition in any run, each once.
-void config_jq_root_false_keys (const config_jq_root_t *self, dt_buffer_t *out);
 
 #endif // CONFIG_JQ_H

@@ -20,17 +20,16 @@ namespace {
 const char BASICS[] = R"jq(
     def _call($f): [$f, .] | debug | input;
     def _fail($cause): $cause | _call("fail");
-    def _warn($cause): ($cause | _call("warn")) as $_ | .;
     def _retract: select(true | _call("retract"));
-    def _fallback: _retract | _warn("a fallback replaces a value that would be damaged") | empty;
     def _as($f): if type == "string" then _call($f) else . end;
     def _is_sealed: . >= "\ufdd0" and . < "\ufdf0";
     def _type: if . >= "\ufde1" and . < "\ufde2" then "number" else type end;
     def _unsealed: if _is_sealed then _call("refuse") else . end;
     def _is_huge: type == "number" and fabs >= 9007199254740992;
     def _exact: if _is_huge then _call("refuse") else . end;
-    def _rounded: _warn("a long number is rounded");
     def _truth: _as("truth");
+    def _not_false: if . == false then
+        _fail("// would replace the value false; write if . == null then DEFAULT else . end") else . end;
     def _is_amount: _as("number") | _type == "number";
     def _operands: if .[0] == null or .[1] == null then null | _call("refuse")
         elif map(type) == ["number", "number"] then .
@@ -41,13 +40,12 @@ const char BASICS[] = R"jq(
     def _is_term: type == "object" and has("\ufdd0");
     def _bare: if _is_term then .["\ufdd0"] else . end;
     def _joined: if all(_is_amount and .[:1] != "+") then
-        _warn("texts that are numbers are joined; use tonumber to add, or join to join") else . end;
+        _fail("texts that are numbers can be added or joined; use tonumber to add, or join to join") else . end;
     def _summands($made): if map(type) == ["string", "string"] then
             if $made == 0 then _joined else . end
         elif ($made % 2 == 1 and (.[0] | type) == "string" or $made > 1 and (.[1] | type) == "string")
             and all(_is_amount) then
-            "text and a number can be added or joined; use tonumber to add, or tostring to join" as $cause
-            | if .[] | strings | test("^[+. ]|^00+$|[.\\s]$") then _fail($cause) else _warn($cause) end
+            _fail("text and a number can be added or joined; use tonumber to add, or tostring to join")
         else . end;
     def _add($a; $b): [$a, $b] | if ($b | _is_term) and ($b | _bare) == "\ufdef" then $a | _term($b.made)
         elif $a | _is_term then map(_bare) | _summands($a.made) | _add(.[0]; .[1])
@@ -86,13 +84,19 @@ const struct {
         def any(f): any(.[]; f); def any: any(.); def all(f): all(.[]; f); def all: all(.);)jq"},
     {"nullable", R"jq(def nullable: (.. | nulls) |= (true | _call("null"));)jq"},
     {"tonumber abs", R"jq(
-        def _nearest: _call("text") | tonumber | _exact | _rounded;
         def tonumber: _unsealed | _as("number") | if type == "number" then _exact
-            elif _is_sealed then _nearest
+            elif _is_sealed then _call("refuse")
             else error("\(type) (\(tojson)) cannot be parsed as a number") end;
         def abs: tonumber | fabs;)jq"},
+    // The order of bytes is not that of amounts such as 512M and 1G, or of versions.
+    {"sort min max group_by unique < >", R"jq(
+        def _comparable: [.[] | strings | select(test("^v?[0-9]"))] as $all
+            | if any($all[]; test("^v?[0-9]+([.][0-9]+){2}$|^[0-9.]+ ?[A-Za-z%]{1,3}$"))
+                and ($all | length) == length and ($all | map(gsub("[0-9]"; "0")) | unique | length) > 1
+              then _fail("texts such as 512M and 1G, or 1.9.0 and 1.10.0, have no order; convert them to numbers")
+              else . end;)jq"},
     {"sort min max group_by unique", R"jq(
-        def _ranks(f): map([f] | _call("rank"));
+        def _ranks(f): map([f]) | (map(.[0]) | _comparable) as $_ | map(_call("rank"));
         def sort_by(f): _sort_by_impl(_ranks(f)); def sort: sort_by(.);
         def min_by(f): _min_by_impl(_ranks(f)); def min: min_by(.);
         def max_by(f): _max_by_impl(_ranks(f)); def max: max_by(.);
@@ -149,7 +153,7 @@ const struct {
         def type: _type;
         def numbers: select(type == "number"); def strings: select(type == "string");)jq"},
     {"- * / %", R"jq(
-        def _compute(a; b; f): b as $b | a | [., $b] | _operands | f | if _is_huge then _rounded else . end;
+        def _compute(a; b; f): b as $b | a | [., $b] | _operands | f | _exact;
         def _difference: if map(type) != ["array", "array"] then .[0] - .[1]
             else .[1] as $gone | .[0] | map(select(. as $x | $gone | _find($x) == [])) end;
         def _product: map(_number)
@@ -159,14 +163,14 @@ const struct {
         def _remainder: map(_exact) | .[0] % .[1];
         def _minus(a; b): _compute(a; b; _difference); def _mod(a; b): _compute(a; b; _remainder);
         def _factor: if test("^0+$") then _term(0)
-            else _warn("digits in quotes are multiplied, not repeated; remove the quotes") end;
+            else _fail("digits in quotes can be multiplied or repeated; remove the quotes to multiply") end;
         def _zeros($count): _bare * ($count | _number | floor) // "";
         def _multiply(a; b): b as $b | a as $a | if $a | _is_term then $a | _zeros($b)
             elif $b | _is_term then $b | _zeros($a) else _compute($a; $b; _product) end;
         def _opposite: -(_number); def _negate: _opposite;
         def _divide(a; b): _compute(a; b; _quotient);)jq"},
     {"< >", R"jq(
-        def _order(a; b): b as $b | a | [., $b] | _operands
+        def _order(a; b): b as $b | a | [., $b] | _operands | _comparable
             | if any(type == "boolean") then map(_as("boolean")) else . end | map(type) as [$s, $t]
             | if $s != $t then error("cannot compare a value of type \($s) with one of type \($t)")
               elif .[0] >= [] then map(_call("rank")) else . end
@@ -336,11 +340,14 @@ std::string s_insert_calls (const std::string &expression)
             continue;
         }
         const char next = at[strspn (at, " \t\r\n")];
-        // A fallback may replace a refused operation, but a number would pass for its result.
-        if (s_is (last, "// catch") && config_digit (token[0]) > 9 && !s_is (token, "- empty")) {
-            out += last == "catch" ? " try (_fallback, error) catch "
-                   : token == "."  ? "(_retract | empty) // "
-                                   : "_fallback // ";
+        // Only the value itself may replace a refused operation. Anything else would pass for its result.
+        if (last == "//" && token == ".") {
+            out += "(_retract | empty) // ";
+        }
+        const char *after = at + strspn (at, " \t\r\n");
+        if (token == "//" && !level.filter &&
+            (next == '"' || isdigit ((unsigned char) next) || strncmp (after, "true", 4) == 0)) {
+            level.filter = "_not_false"; // A default is for what is missing.
         }
         if (level.opener == "{" && s_is (last, "{ ,") && isalpha ((unsigned char) token[0])) {
             out += token; // a field may be named like a keyword

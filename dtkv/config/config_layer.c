@@ -67,14 +67,6 @@ const config_value_t *config_layer_find (const config_value_t *layer, const conf
     return same || !layer ? same : s_find_any (layer, value, NULL);
 }
 
-static void s_note_misfit (s_merge_t *self, const config_value_t *old)
-{
-    config_print (self->misfits, ", ");
-    config_value_path (old, self->misfits);
-    dt_buffer_printf (self->misfits, " is not a %s", config_type_name (old->type));
-    config_print (self->misfits, old->count > 0 ? " (the keys below it are dropped)" : "");
-}
-
 static config_value_t *s_copy (s_merge_t *self, const config_value_t *value,
                                const config_value_t *old)
 {
@@ -85,7 +77,10 @@ static config_value_t *s_copy (s_merge_t *self, const config_value_t *value,
     config_value_t *typed = config_key_value (old->type, value->text, value->bytes);
     if (typed->type == CONFIG_TEXT) {
         typed->marks = value->marks;
-        s_note_misfit (self, old);
+    }
+    if (typed->type == CONFIG_TEXT && old->type == CONFIG_BOOLEAN) {
+        config_print (self->misfits, ", ");
+        config_value_path (old, self->misfits);
     }
     return typed;
 }
@@ -104,7 +99,15 @@ static void s_merge (s_merge_t *self, config_value_t *map, const config_value_t 
         }
         if (self->is_flat && old && old->type == CONFIG_MAP && old->count > 0 &&
             s_has_text (value)) {
-            s_note_misfit (self, old);
+            config_value_t *own = config_value_get (old, ""), *fresh = s_copy (self, value, own);
+            fresh->marks |= mark | (own ? own->marks & PROTOCOL_MARK_SECRET : 0);
+            if (own) {
+                config_value_replace (own, fresh);
+                config_value_destroy (&own);
+            } else {
+                config_value_put (old, "", 0, fresh);
+            }
+            continue;
         }
         const bool is_map = value->type == CONFIG_MAP;
         config_value_t *fresh = !is_map ? s_copy (self, value, old)

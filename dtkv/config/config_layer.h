@@ -14,8 +14,8 @@ config_value_t *config_layer_seek (const config_value_t *self, const void *text,
 const config_value_t *config_layer_find (const config_value_t *layer, const config_value_t *value);
 
 // Merge one map into another. A setting keeps its position and spelling, and stays secret. Text takes
-// the type of the value that it replaces; `misfits` gets the paths where it cannot, each after ", ".
-// With `is_flat`, a scalar stays under the empty name of a later map, and one that replaces a map is a misfit.
+// the type of the value that it replaces; `misfits` gets the paths of booleans where it cannot, each after ", ".
+// With `is_flat`, a scalar and a map of the same name both stay, the scalar under the empty name.
 void config_layer_merge (config_value_t *self, const config_value_t *layer, bool is_flat,
                          dt_buffer_t *misfits);
 

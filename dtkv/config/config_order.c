@@ -26,48 +26,16 @@ static bool s_is_sorted (const config_value_t *map)
     return is_sorted;
 }
 
-const config_value_t *config_order_keep (config_value_t *document, const config_value_t *stored,
-                                         bool keeps_all)
+void config_order_keep (config_value_t *document, const config_value_t *stored, bool keeps_all)
 {
-    const bool keeps =
-        keeps_all || config_order_is_kept (document) || config_order_is_kept (stored);
     const bool is_map = document->type == CONFIG_MAP;
-    const config_value_t *lost = is_map && !keeps && !s_is_sorted (document) ? document : NULL;
+    const bool keeps = keeps_all || config_order_is_kept (document) ||
+                       config_order_is_kept (stored) || (is_map && !s_is_sorted (document));
     for (size_t i = 0; i < document->count; i++) {
         config_value_t *child = document->children[i];
-        const config_value_t *below = config_order_keep (child, s_twin (stored, child), keeps);
+        config_order_keep (child, s_twin (stored, child), keeps);
         child->is_placed = is_map && keeps;
-        lost = lost ? lost : below;
     }
-    return document->is_unordered ? NULL : lost;
-}
-
-// Whether all values are stored as they are, and none has a spelling or an order.
-static bool s_is_stored_plainly (const config_value_t *value, const config_value_t *stored)
-{
-    bool is_plain = stored && stored->type == value->type &&
-                    config_span_compare (config_text (stored), config_text (value)) == 0 &&
-                    !(stored->marks & ~PROTOCOL_MARK_SECRET) && !config_order_is_kept (stored);
-    for (size_t i = 0; is_plain && i < value->count; i++) {
-        is_plain = s_is_stored_plainly (value->children[i], s_twin (stored, value->children[i]));
-    }
-    return is_plain;
-}
-
-static bool s_make_plain (config_value_t *value)
-{
-    bool has_changed = value->marks || value->is_placed;
-    value->marks = 0;
-    value->is_placed = false;
-    for (size_t i = 0; i < value->count; i++) {
-        has_changed |= s_make_plain (value->children[i]);
-    }
-    return has_changed;
-}
-
-bool config_order_leave_plain (config_value_t *document, const config_value_t *stored)
-{
-    return document->line > 0 && s_is_stored_plainly (document, stored) && s_make_plain (document);
 }
 
 // The own names take the places that own names had. A new name goes with the next one that is stored.

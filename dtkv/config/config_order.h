@@ -13,14 +13,9 @@ static inline bool config_order_is_kept (const config_value_t *map)
     return map && map->count > 0 && map->children[0]->is_placed;
 }
 
-// Keep the order of all maps, or only of those at and below a map that keeps it already, here or in `stored`, which may
-// be NULL. Returns the first other map that would be read in another order, or NULL.
-const config_value_t *config_order_keep (config_value_t *document, const config_value_t *stored,
-                                         bool keeps_all);
-
-// Release 0.3.0 stored files without their spelling and order. If `stored` holds a file's document in that
-// way, remove both from the document, so that it is no change. True if anything was removed.
-bool config_order_leave_plain (config_value_t *document, const config_value_t *stored);
+// Keep the order of all maps, or only of those at and below a map that is not sorted, or that keeps its order
+// already, here or in `stored`, which may be NULL.
+void config_order_keep (config_value_t *document, const config_value_t *stored, bool keeps_all);
 
 // The children of a map from `own_count` on are copies of those that only `stored` has, in its order.
 // Put them back between the others, so that a file with some of the names does not move the rest.

@@ -2,6 +2,7 @@
 
 #include "base/dt_hash.h"
 #include "dtkv/config/config_private.h"
+#include "dtkv/config/config_repeats.h"
 
 enum {
     RENAMED_BYTES_MIN = 4,  // Shorter values are often equal by chance.
@@ -91,4 +92,43 @@ void config_secrets_follow (config_value_t *document, const config_value_t *stor
     }
     config_value_destroy (&self.missing);
     dt_buffer_deinit (&self.texts);
+}
+
+size_t config_secrets_count (const config_value_t *value)
+{
+    size_t count = (value->marks & PROTOCOL_MARK_SECRET) != 0;
+    for (size_t i = 0; i < value->count; i++) {
+        count += config_secrets_count (value->children[i]);
+    }
+    return count;
+}
+
+// Returns a new root to take the place of `value`, or NULL.
+static config_value_t *s_mask (config_value_t *value, bool is_secret, const char *mask)
+{
+    is_secret |= value->marks & PROTOCOL_MARK_SECRET;
+    for (size_t i = 0; i < value->count; i++) {
+        config_value_t *child = value->children[i], *masked = s_mask (child, is_secret, mask);
+        if (masked) {
+            config_value_replace (child, masked);
+            config_value_destroy (&child);
+        }
+    }
+    if (!is_secret || config_value_is_container (value)) {
+        return NULL;
+    }
+    config_value_t *masked = config_value_new (CONFIG_TEXT, mask, strlen (mask));
+    masked->marks = PROTOCOL_MARK_SECRET;
+    return masked;
+}
+
+config_value_t *config_secrets_mask (const config_value_t *document, const char *mask)
+{
+    config_value_t *copy = config_value_copy (document);
+    config_repeats_share_secrets (copy, copy);
+    config_value_t *masked = s_mask (copy, false, mask);
+    if (masked) {
+        config_value_destroy (&copy);
+    }
+    return masked ? masked : copy;
 }

@@ -17,6 +17,7 @@
 extern "C" {
 #include "dtkv/config/config_jq.h"
 #include "dtkv/config/config_layer.h"
+#include "dtkv/config/config_output.h"
 #include "dtkv/config/config_private.h"
 #include "dtkv/config/config_template.h"
 #include "transport/protocol/protocol_name.h"
@@ -72,6 +73,7 @@ struct s_buffer_t : dt_buffer_t {
 
 struct config_template {
     std::string file;
+    config_format_t format = CONFIG_FORMAT_NONE; // of the output
     std::vector<s_tag_t> tags; // the last is an empty comment at the end of the file
     std::unique_ptr<mustache::mustache> engine; // null for a jq program, which is the only tag
     uint32_t untraced = 0;
@@ -275,9 +277,8 @@ void s_check_expression (const config_template_t &self, const s_tag_t &tag,
 // Shows a document to the library, one value at a time.
 class s_context_t : public mustache::basic_context<std::string> {
   public:
-    s_context_t (const config_template_t &parsed, const config_value_t *document,
-                 config_error_t *first_warning)
-        : source (parsed), warning (first_warning), tag (parsed.tags.data ())
+    s_context_t (const config_template_t &parsed, const config_value_t *document)
+        : source (parsed), tag (parsed.tags.data ())
     {
         scopes.push_back ({document, nullptr});
     }
@@ -306,31 +307,20 @@ class s_context_t : public mustache::basic_context<std::string> {
         if (!results) {
             source.fail (source.engine ? *tag : source.tags.back (), error.text, scope.item);
         }
-        if (!strstr (warning->text, error.text)) {
-            const config_error_t earlier = *warning;
-            config_error_set (warning, source.file.c_str (), *source.trace, nullptr, "%s%s%s",
-                              error.text, *earlier.text ? "; " : "", earlier.text);
-        }
         return results;
     }
 
-    // Call it after the last expression. An earlier warning is kept at the end.
-    void warn_of_false_texts () const
+    // Fail unless the output is valid in its format, and has the printed values as they are.
+    void check_output (std::string_view text) const
     {
-        dt_buffer_t keys = {};
-        if (root) {
-            config_jq_root_false_keys (root.get (), &keys);
+        config_error_t error;
+        const int rc = config_output_check (source.format, text.data (), text.size (),
+                                            printed.data (), printed.size (), &error);
+        if (rc != 0) {
+            s_tag_t place;
+            place.line = error.line;
+            source.fail (place, error.text);
         }
-        if (keys.bytes > 0) {
-            const config_error_t earlier = *warning;
-            config_error_set (
-                warning, source.file.c_str (), 0, nullptr,
-                "the text false counts as a false condition in %.*s; give the key a type with put "
-                "--type boolean, or compare it, as with == true or != null%s%s",
-                (int) keys.bytes, config_span (&keys).data, *earlier.text ? "; " : "",
-                earlier.text);
-        }
-        dt_buffer_deinit (&keys);
     }
 
     void push (const mustache::data *data) override
@@ -359,7 +349,13 @@ class s_context_t : public mustache::basic_context<std::string> {
             tag = &source.tags[std::stoul (name)];
             answer = mustache::data (tag->before);
         }
-        bytes += answer.is_string () ? answer.string_value ().size () : 0;
+        if (answer.is_string ()) {
+            if (name[0] == 'n') {
+                note_printed (answer.string_value ());
+            }
+            note_output (answer.string_value ());
+            bytes += answer.string_value ().size ();
+        }
         if (++steps > STEPS_MAX || bytes > CONFIG_FILE_BYTES_MAX) {
             source.fail (*tag, "the output needs more than " +
                                    std::to_string (CONFIG_FILE_BYTES_MAX >> 20) + " MiB or " +
@@ -415,27 +411,43 @@ class s_context_t : public mustache::basic_context<std::string> {
         return value;
     }
 
-    void warn (const std::string &cause) const
+    // Plain Mustache decides these sections in a way that their author hardly means.
+    void check_section (const config_value_t *value, bool is_computed) const
     {
-        if (!*warning->text) {
-            config_error_set (warning, source.file.c_str (), tag->line, nullptr, "%s %s",
-                              s_shown (tag->name).c_str (), cause.c_str ());
+        const bool may_be_flag =
+            value && (value->type == CONFIG_TEXT || (value->type == CONFIG_NUMBER && !is_computed));
+        if (may_be_flag && !s_is_false (value) &&
+            config_type_convert (CONFIG_BOOLEAN, value->text, value->bytes, &segment) &&
+            *segment.data == 'f') {
+            source.fail (*tag, s_shown (tag->name) + " " CONFIG_JQ_DOUBT, scopes.back ().item);
+        }
+        if (!value && (tag->name.find_first_of ("<>") != NONE || tag->name.find ("==") != NONE ||
+                       tag->name.find ("!=") != NONE)) {
+            source.fail (*tag, s_shown (tag->name) +
+                                   " is missing; to compare, put spaces around the operator");
         }
     }
 
-    // Plain Mustache decides these sections in a way that their author hardly means.
-    void check_section (const config_value_t *value) const
+    // Note a value that the tag prints, unless that is meant to be syntax: an expression has escaped it,
+    // or it is a block of lines, or a comment.
+    void note_printed (const std::string &text) const
     {
-        if (value && value->type == CONFIG_TEXT && !s_is_false (value) &&
-            config_type_convert (CONFIG_BOOLEAN, value->text, value->bytes, &segment) &&
-            *segment.data == 'f') {
-            warn (CONFIG_JQ_DOUBT);
-        } else if (!value && (tag->name.find_first_of ("<>") != NONE ||
-                              tag->name.find ("==") != NONE || tag->name.find ("!=") != NONE)) {
-            warn ("is taken as a missing name; to compare, put spaces around the operator");
-        } else if (!value && !s_is_false (find (tag->name))) {
-            warn (
-                "counts as missing, because the key has a dot in its name; write that dot as %2E");
+        const bool is_block =
+            source.format == CONFIG_FORMAT_YAML || source.format == CONFIG_FORMAT_TOML;
+        const bool is_escaped =
+            tag->expression.find ("json") != NONE || tag->expression.find ("sub") != NONE;
+        if (!is_escaped && !(is_block && (line_start == 0 || line_start == '#')) &&
+            config_output_is_risky (source.format, text.data (), text.size ())) {
+            const std::string &kept = texts.emplace_back (text);
+            printed.push_back ({kept.data (), kept.size (), tag->line});
+        }
+    }
+
+    void note_output (const std::string &text) const
+    {
+        const size_t start = text.rfind ('\n') + 1, first = text.find_first_not_of (" \t", start);
+        if (start > 0 || line_start == 0) {
+            line_start = first == NONE ? '\0' : text[first];
         }
     }
 
@@ -484,8 +496,9 @@ class s_context_t : public mustache::basic_context<std::string> {
         if (is_loop) {
             path = path.size () > 2 ? path.substr (0, path.size () - 2) : ".";
         }
-        const config_value_t *value = lookup (path);
-        if (!value && tag->program) {
+        const config_value_t *value = find (path);
+        const bool is_computed = !value && tag->program;
+        if (is_computed) {
             const config_value_t *results = (scopes.back ().results = evaluate ()).get ();
             value = results->count == 1 ? results->children[0] : results;
             if (value->type == CONFIG_BOOLEAN) { // A condition keeps the current value.
@@ -500,7 +513,7 @@ class s_context_t : public mustache::basic_context<std::string> {
                              "}}{{#*}}",
                          scopes.back ().item);
         }
-        check_section (value);
+        check_section (value, is_computed);
         if (s_is_false (value)) {
             return false;
         }
@@ -517,11 +530,13 @@ class s_context_t : public mustache::basic_context<std::string> {
 
     // The library declares get as const.
     const config_template_t &source;
-    config_error_t *warning;
     mutable const s_tag_t *tag; // the tag that is being rendered
     mutable std::deque<scope_t> scopes;
     mutable std::shared_ptr<config_jq_root_t> root; // made for the first expression
     mutable s_buffer_t segment{};                   // scratch space
+    mutable std::deque<std::string> texts;          // which `printed` points to
+    mutable std::vector<config_printed_t> printed;
+    mutable char line_start = 0; // the first byte of the output's last line that is not blank
     mutable size_t steps = 0;
     mutable size_t bytes = 0;
 };
@@ -550,6 +565,7 @@ void s_run_program (const config_template_t &self, const s_context_t &context, d
             self.fail (self.tags.back (), error.text);
         }
     }
+    context.check_output ({config_span (&text).data, text.bytes});
     dt_buffer_append (out, text.data, text.bytes);
 }
 
@@ -589,6 +605,14 @@ void config_template_destroy (config_template_t **self_p)
 {
     delete *self_p;
     *self_p = nullptr;
+}
+
+void config_template_aim (config_template_t *self, const char *target)
+{
+    self->format = config_output_format (self->file.substr (0, self->file.rfind ('.')).c_str ());
+    if (self->format == CONFIG_FORMAT_NONE) {
+        self->format = config_output_format (target);
+    }
 }
 
 bool config_template_has_expressions (const config_template_t *self)
@@ -634,18 +658,16 @@ int config_template_render (config_template_t *self, const config_value_t *docum
                 s_check_expression (*self, tag, document);
             }
         }
-        *error = {};
-        s_context_t context (*self, document, error);
+        s_context_t context (*self, document);
         if (!self->engine) {
             s_run_program (*self, context, out);
-            context.warn_of_false_texts ();
             return 0;
         }
         std::ostringstream stream;
         stream.exceptions (std::ios::badbit); // without memory, end rather than cut the output
         std::string text = self->engine->render (context, stream).str ();
+        context.check_output (std::string_view (text).substr (1));
         dt_buffer_append (out, text.data () + 1, text.size () - 1); // without the outline's dot
-        context.warn_of_false_texts ();
         return 0;
     } catch (const s_failure_t &failure) {
         *error = failure.error;

@@ -20,6 +20,10 @@ int config_template_new (const char *file, const void *data, size_t bytes,
 // Accepts NULL.
 void config_template_destroy (config_template_t **self_p);
 
+// Name the file that the output is for. If the template's name without its ending, or else that name,
+// suggests JSON, YAML or TOML, the output must pass config_output_check.
+void config_template_aim (config_template_t *self, const char *target);
+
 bool config_template_has_expressions (const config_template_t *self);
 
 // From now on, store the line of each expression at `line` before it is compiled or run.
@@ -29,7 +33,6 @@ void config_template_trace (config_template_t *self, volatile uint32_t *line);
 void config_template_compile (config_template_t *self);
 
 // Append the filled template. DT_ERR_INVALID: see `error`; nothing is appended.
-// After a success, `error` has the warnings, or an empty text.
 int config_template_render (config_template_t *self, const config_value_t *document,
                             dt_buffer_t *out, config_error_t *error);
 

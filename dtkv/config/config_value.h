@@ -41,7 +41,6 @@ struct config_value {
     size_t bytes;              // length of the text
     uint8_t marks;             // PROTOCOL_MARK_ bits, which are stored; anyone may set them
     bool is_placed;            // the stored order of its map lists it; see config_order.h
-    bool is_unordered;         // of a root: its format gives the order of names no meaning
     uint8_t mark;              // private: a reader's note on how the value was defined
     char text[];               // a scalar as it is stored; empty for a map or list
 };

@@ -38,12 +38,13 @@ static void s_check (const char *file, const char *yaml, const char *text, const
     config_value_t *document = document_of (yaml);
     config_value_put (document, "raw", 3, config_value_new (CONFIG_TEXT, "\xff", 1));
     config_template_t *parsed = NULL;
-    config_error_t error;
+    config_error_t error = {0};
     dt_buffer_t out = {0};
     if (config_template_new (file, text, strlen (text), &parsed, &error) == 0) {
+        config_template_aim (parsed, "out");
         (void) config_template_render (parsed, document, &out, &error);
     }
-    dt_buffer_printf (&out, "%s", error.text); // An error or a warning.
+    dt_buffer_printf (&out, "%s", error.text);
     ck_assert_str_eq (text_of (&out), result);
     dt_buffer_deinit (&out);
     config_template_destroy (&parsed);
@@ -60,6 +61,9 @@ START_TEST (a_template_gives_its_output_or_an_error)
 END_TEST
 
 #define MISSING "a value is missing or null; give a default with //, or allow null with | nullable"
+#define DOUBT                                                                                      \
+    "is a value such as off, no or 0, which may or may not mean false; store it with put --type "  \
+    "boolean, or compare it with == true or != null"
 #define INEXACT "a number has too many digits to compute with; it can only be passed on unchanged"
 
 static const struct {
@@ -103,13 +107,16 @@ static const struct {
     {"t", "{{m.n // .gone}}", "t:1: " MISSING},
     {"t", "{{#gone != \"live\"}}{{/}}", "t:1: gone is missing"},
     {"t", "{{#Q - 1}}{{Q - sales}}{{/}}{{x.y.z}} {{x.y.z + 1}}", "5 6"},
-    {"t", "{{#ssl}}on {{/}}",
-     "on t:1: ssl is text such as off or no, which counts as true; store false, or test it with == "
-     "true"},
+    {"t", "{{#ssl}}on {{/}}", "t:1: ssl " DOUBT},
+    {"t", "{{^ssl}}off{{/}}", "t:1: ssl " DOUBT},
+    {"t", "{{#zero}}on{{/}}", "t:1: zero " DOUBT},
+    {"t", "{{#ssl == true}}a{{/}}{{#zero != null}}b{{/}}{{#l | index(\"b\")}}{{.}}{{/}}", "b0"},
     {"t", "{{#three>1}}{{/}}",
-     "t:1: three>1 is taken as a missing name; to compare, put spaces around the operator"},
-    {"t", "{{#x.y.z}}{{/}}",
-     "t:1: x.y.z counts as missing, because the key has a dot in its name; write that dot as %2E"},
+     "t:1: three>1 is missing; to compare, put spaces around the operator"},
+    {"t", "{{#x.y.z}}{{.}}{{/}}", "5"},
+    {"t", "{{ tls // true }}",
+     "t:1: // would replace the value false; write if . == null then DEFAULT else . end"},
+    {"t", "{{ tls // false }} {{ gone // true }}", "false true"},
     {"t.jq", "# c\n{id, x: (.gone | nullable)}, .pw",
      "{\n  \"id\": 9007199254740993,\n  \"x\": null\n}\na\" b&\n"},
     {"t.jq", "{a: {b: .gone}}", "t.jq: .a.b: " MISSING},
@@ -121,61 +128,66 @@ START_TEST (an_expression_gives_an_exact_result_or_an_error)
 {
     s_check (EXPRESSIONS[_i].file,
              "{l: [b, a], pw: 'a\" b&', m: {z: 1, a: 0.5, n: ~}, id: 9007199254740993,"
-             " json: '[9007199254740995, null]', a | b: name, three: '3', ssl: 'Off', x.y: {z: 5}}",
+             " json: '[9007199254740995, null]', a | b: name, three: '3', ssl: 'Off', x.y: {z: 5},"
+             " zero: 0, tls: false}",
              EXPRESSIONS[_i].text, EXPRESSIONS[_i].result);
 }
 END_TEST
 
-#define BINARY   "a value is not UTF-8 text; print it with a plain tag"
-#define CUT      "a long number, or a value that is not UTF-8, cannot be cut or joined"
-#define JOINED   "t:1: texts that are numbers are joined; use tonumber to add, or join to join"
-#define FALLBACK "t:1: a fallback replaces a value that would be damaged"
-#define MIXED    "text and a number can be added or joined; use tonumber to add, or tostring to join"
-#define FALSE_IN(keys)                                                                             \
-    "t: the text false counts as a false condition in " keys                                       \
-    "; give the key a type with put --type boolean, or compare it, as with == true or != null"
+#define BINARY "a value is not UTF-8 text; print it with a plain tag"
+#define CUT    "a long number, or a value that is not UTF-8, cannot be cut or joined"
+#define JOINED                                                                                     \
+    "t:1: texts that are numbers can be added or joined; use tonumber to add, or join to join"
+#define UNORDERED                                                                                  \
+    "t:1: texts such as 512M and 1G, or 1.9.0 and 1.10.0, have no order; convert them to numbers"
+#define MIXED "text and a number can be added or joined; use tonumber to add, or tostring to join"
 
 // The results are the items of a JSON list. An error begins with "t:".
 static const struct {
     const char *expression;
     const char *results;
 } READINGS[] = {
-    {"(.f, .t) | select(.)", "[\"true\"]" FALSE_IN ("f")},
-    {"(.f | not), ([.f] | any), ([.t, .f] | all)", "[true,false,false]" FALSE_IN ("f")},
-    {"if .f then 1 elif .gone // .f then 2 else 3 end", "[3]" FALSE_IN ("f")},
+    {"(.f, .t) | select(.)", "[\"true\"]"},
+    {"(.f | not), ([.f] | any), ([.t, .f] | all)", "[true,false,false]"},
+    {"if .f then 1 elif .gone // .f then 2 else 3 end", "[3]"},
     {".f or .f, .t and .f, .a + 1 == 11 and .t, \"\\(.f and .t) or\"",
-     "[false,false,true,\"false or\"]" FALSE_IN ("f")},
-    {".t and if .t then .f else 1 end, .t and reduce .f as $x (1; $x)",
-     "[false,false]" FALSE_IN ("f")},
-    {"{if: 1, and: .f, end: (.f or .f)} | .and, .end", "[\"false\",false]" FALSE_IN ("f")},
-    {"[.f, .t] | del(.[] | select(. and true))", "[[\"false\"]]" FALSE_IN ("f")},
+     "[false,false,true,\"false or\"]"},
+    {".t and if .t then .f else 1 end, .t and reduce .f as $x (1; $x)", "[false,false]"},
+    {"{if: 1, and: .f, end: (.f or .f)} | .and, .end", "[\"false\",false]"},
+    {"[.f, .t] | del(.[] | select(. and true))", "[[\"false\"]]"},
     {".f // 1, .f == \"false\", .f == false, (.f | ascii_upcase)",
      "[\"false\",true,true,\"FALSE\"]"},
-    {"\"off\" | select(.)", "[\"off\"]t:1: a condition is text such as off or no, which counts as "
-                            "true; store false, or test it with == true"},
-    {"{f, g: .m.g, h: .f} | with_entries(select(.value))", "[{}]" FALSE_IN ("f, m.g")},
+    {"\"off\" | select(.)", "t:1: a condition " DOUBT},
+    {"(\"0\" | not)? // 1", "t:1: a condition " DOUBT},
+    {"{f, g: .m.g, h: .f} | with_entries(select(.value))", "[{}]"},
     {".a + \".\" + .n", "t:1: " MIXED},
     {".a + .sep + .n", "t:1: " MIXED},
     {".n + (\".\" + .a)", "t:1: " MIXED},
-    {"\"80\" + .n", "[85]t:1: " MIXED},
+    {"\"80\" + .n", "t:1: " MIXED},
     {".a + (\".\" + .b), .a + .sep + .b, .a + (.sep + .b), .a + (.n | tostring)",
      "[\"10.20\",\"10.20\",\"10.20\",\"105\"]"},
     {".n + 1 + .a, (.gone // \"1\") + 1, (.a | ltrimstr(\"x\") + 1), .a + 1 == \"11\"",
      "[16,2,11,true]"},
-    {".a + (.b // \"1\")", "[\"1020\"]" JOINED},
+    {".a + (.b // \"1\")", JOINED},
     {"\"0\" * 3, 2 * \"0\", \"0\" * (5 - (.a | length)) + .a, \"0\" * 0 + .a, \" \" * -1",
      "[\"000\",\"00\",\"00010\",\"10\",\"\"]"},
-    {"2 * \"3\"", "[6]t:1: digits in quotes are multiplied, not repeated; remove the quotes"},
-    {"(.a + .b)?", "[\"1020\"]" JOINED},
+    {"2 * \"3\"",
+     "t:1: digits in quotes can be multiplied or repeated; remove the quotes to multiply"},
+    {"(.a + .b)?", JOINED},
     {".ids[0] | ., tostring | tonumber? // .", "[999999999999999999,\"999999999999999999\"]"},
-    {".ids[0] | . as $id | try tonumber catch $id", "[999999999999999999]" FALLBACK},
-    {"(.raw | tojson)? // \"binary\"", "[\"binary\"]" FALLBACK},
+    {".ids[0] | . as $id | try tonumber catch $id", "t:1: " INEXACT},
+    {"(.raw | tojson)? // \"binary\"", "t:1: " BINARY},
     {".ids[0] | tonumber? // 0", "t:1: " INEXACT},
     {"[.ids[] | tonumber?], .gone // \"x\"", "t:1: " INEXACT},
     {"{a: (.a | tonumber? // .), b: (.ids[0] + 1)}", "t:1: " INEXACT},
     {".ids[:1] | add", "[999999999999999999]"},
-    {"(\".25000000000000000001\" | tonumber), .n * 1e16 / 1e15",
-     "[0.25,50]t:1: a long number is rounded"},
+    {"\".25000000000000000001\" | tonumber", "t:1: " INEXACT},
+    {".n * 1e16 / 1e15", "t:1: " INEXACT},
+    {"\"512M\" > \"1G\"", UNORDERED},
+    {"[\"9s\", \"10s\"] | max", UNORDERED},
+    {"[\"1.9.0\", \"1.10.0\"] | sort", UNORDERED},
+    {"([\"20s\", \"10s\"], [\"10.0.0.9\", \"10.0.0.10\"] | min), \"2025-02-01\" > \"2025-01\"",
+     "[\"10s\",\"10.0.0.10\",true]"},
     {"\"0,\" * 2", "[\"0,0,\"]"},
     {"{a, sep} | [map_values((tonumber)? // .), walk(tonumber? // .), with_entries(.value |= "
      "(tonumber? // .))] | unique[]",
@@ -201,10 +213,10 @@ static const struct {
     {"$ENV.RAW", "t:1: " BINARY},
     {"env.RAW", "t:1: " BINARY},
     {"$ENV.PLAIN, env.PLAIN", "[\"a=b\",\"a=b\"]"},
-    {".a + .b", "[\"1020\"]" JOINED},
-    {".\"a\" + .\"b\"", "[\"1020\"]" JOINED},
-    {"(.a += .b).a", "[\"1020\"]" JOINED},
-    {"[.a, .b] | add", "[\"1020\"]" JOINED},
+    {".a + .b", JOINED},
+    {".\"a\" + .\"b\"", JOINED},
+    {"(.a += .b).a", JOINED},
+    {"[.a, .b] | add", JOINED},
     {"\"\\(.a)\\(.b)\", .a + \".\" + .b, (.a | tostring) + .b, .tel + .a",
      "[\"1020\",\"10.20\",\"1020\",\"+4910\"]"},
     {".a + 1e+1, .b - .a, .a * .b, .b / .a, ([.a, .b, 1] | add), (.a += 1).a",
@@ -250,6 +262,39 @@ START_TEST (text_is_read_as_its_use_requires_and_never_damaged)
              " ids: [999999999999999999, 1000000000000000001, 1000000000000000000,"
              " -1000000000000000000, -1000000000000000001]}",
              text, READINGS[_i].results);
+}
+END_TEST
+
+#define ADVICE          "; write values as {{ NAME | tojson }}, without quotes around the tag"
+#define CHANGED(format) "a reader of " format " would not get this value as it is stored" ADVICE
+
+static const struct {
+    const char *file;
+    const char *text;
+    const char *result;
+} OUTPUTS[] = {
+    {"a.json.t", "[\"{{word}}\", {{path | tojson}}, {{list}}]",
+     "[\"on\", \"c:\\\\temp\", [\"a\"]]"},
+    {"a.json.t", "[\n{{word}}]", "a.json.t: line 2 of the output is not valid JSON" ADVICE},
+    {"a.json.t", "[1,]", "a.json.t: line 1 of the output is not valid JSON" ADVICE},
+    {"a.json.jq", ".word", "a.json.jq: line 1 of the output is not valid JSON" ADVICE},
+    {"a.jsonc.t", "[1,] // c", "[1,] // c"},
+    {"a.json.t", "[\n\"{{path}}\"]", "a.json.t:2: " CHANGED ("JSON")},
+    {"a.json.t", "{\"a\": \"{{inject}}\"}", "a.json.t:1: " CHANGED ("JSON")},
+    {"a.toml.t", "a = \"{{path}}\"", "a.toml.t:1: " CHANGED ("TOML")},
+    {"a.toml.t", "a = '{{path}}'", "a = 'c:\\temp'"},
+    {"a.yaml.t", "a: {{hash}}", "a.yaml.t:1: " CHANGED ("YAML")},
+    {"a.yaml.t", "a: '{{hash}}'\n{{pair}}\n# {{path}}", "a: 'x #y'\nb: c\n# c:\\temp"},
+    {"a.yaml.t", "a: !Ref {{word}}", "a: !Ref on"},
+    {"a.conf.t", "\"{{path}}", "\"c:\\temp"},
+};
+
+START_TEST (the_output_means_in_its_format_what_was_put_in)
+{
+    s_check (OUTPUTS[_i].file,
+             "{word: 'on', path: 'c:\\temp', list: '[\"a\"]', inject: 'x\", \"admin\": \"1',"
+             " hash: 'x #y', pair: 'b: c'}",
+             OUTPUTS[_i].text, OUTPUTS[_i].result);
 }
 END_TEST
 
@@ -323,6 +368,8 @@ int main (void)
     tcase_add_loop_test (tests, a_template_beyond_a_limit_is_refused, 0, COUNT_OF (LIMITS));
     tcase_add_loop_test (tests, text_is_read_as_its_use_requires_and_never_damaged, 0,
                          COUNT_OF (READINGS));
+    tcase_add_loop_test (tests, the_output_means_in_its_format_what_was_put_in, 0,
+                         COUNT_OF (OUTPUTS));
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

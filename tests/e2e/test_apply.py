@@ -33,10 +33,10 @@ def holds(node: Node | Cluster, document: Any) -> None:
 def test_a_type_moves_and_goes_with_its_key(workspace: Workspace) -> None:
     node = workspace.node()
     run(node, "versions s --count 9")
-    apply(node, {"port": 5432, "on": True, "gone": 1, "db": {"pool": 2}})
+    apply(node, {"db": {"pool": 2}, "gone": 1, "on": True, "port": 5432})
     run(node, "mv s.port s.db.port")
     run(node, "txn -", 0, b"then\nmv s.on s.off\nrm s.gone\nput s.gone 1\n")
-    moved = {"off": True, "gone": "1", "db": {"pool": 2, "port": 5432}}
+    moved = {"db": {"pool": 2, "port": 5432}, "gone": "1", "off": True}
     holds(node, moved)
     check_equal(diff(node, moved).out, b"")
     index = field(node, "mv s.db.pool s.pool", "index")[0]
@@ -54,7 +54,7 @@ def test_a_type_moves_and_goes_with_its_key(workspace: Workspace) -> None:
 
 def test_the_keys_that_stay_keep_their_types(workspace: Workspace) -> None:
     node = workspace.node()
-    apply(node, {"a": 1, "b": 2, "t": 3, "d": {"t": 4}})
+    apply(node, {"a": 1, "b": 2, "d": {"t": 4}, "t": 3})
     check_equal(run(node, "rm s --to b -n").lines, ["would remove 1"])
     check_equal(field(node, "rm s --to b -y", "nodes"), [1])
     check_equal(run(node, "rm s --prefix %types -n").lines, ["would remove 1"])

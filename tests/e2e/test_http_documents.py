@@ -208,7 +208,7 @@ def test_the_log_is_paged_and_cuts_large_writes(workspace: Workspace) -> None:
     node.ctl("versions", "s", "--count", "5")
     check_equal(api(200, "GET log/s"), {"kept": True, "next": None, "items": []})
     first = api.put("s?message=the%20start", {"a": "1"})["index"]
-    large = api.put("s", {f"k{i}": "v" for i in range(12000)})
+    large = api.put("s", {f"k{i:05}": "v" for i in range(12000)})
     check_equal((large["created"], len(large["changes"]), large["more"]), (12000, 1000, True))
     check_equal(len(api.read("s").json()), 12001)
     last = api.put("s", {"a": "2"})["index"]
@@ -368,8 +368,8 @@ def test_a_long_path_is_not_repeated_without_limit(workspace: Workspace) -> None
     node = workspace.node(console=PORT)
     api = Documents(node)
     long = "n" * 8000
-    api.put("s", {long: {"a": {f"{i:x}": "" for i in range(600)}}})
-    api.put(f"s/{long}/b", {f"{i:x}": "" for i in range(600)})
+    api.put("s", {long: {"a": {f"{i:03x}": "" for i in range(600)}}})
+    api.put(f"s/{long}/b", {f"{i:03x}": "" for i in range(600)})
     first = api(200, f"GET keys/s/{long}/?recursive&names&limit=10000")
     check(1000 < len(first["items"]) < 1100, "the page ends after 8 MiB of paths")
     rest = api(200, f"GET keys/s/{long}/?recursive&names&after={first['next']}")

@@ -39,12 +39,12 @@ def test_a_put_is_read_as_the_type_of_its_key(workspace: Workspace) -> None:
     api.http.ask("PUT", "/v1/keys/s/n", b"16\n")
     check_equal(exported(node), {**dict.fromkeys("abcd", False), "n": 16, "t": "Off"})
 
-    check("has the type number" in run(node, "put s.n many").err, "dtctl warns")
-    answer = api.http.ask("PUT", "/v1/keys/s/a", b"maybe")
-    check("has the type boolean" in answer.headers["Dongting-Warning"], "HTTP warns")
+    check("has the type number" in run(node, "put s.n many", 2).err, "dtctl refuses")
+    run(node, "put --secret s.a flase", 2)
+    check("has the type boolean" in str(api(400, "PUT keys/s/a", "maybe")), "HTTP refuses")
     run(node, "put --type number s.n many", 2)
     api(400, "PUT keys/s/a?type=number", True)
-    check_equal([exported(node)[name] for name in "an"], ["maybe", "many"])
+    check_equal([exported(node)[name] for name in "an"], [False, 16])
 
     check("converted" in run(node, "put --type number s.n 0x10").err, "a conversion is noted")
     written = index_of(run(node, "put -p --type boolean new.on yes"))
@@ -72,14 +72,11 @@ def test_a_put_needs_no_permission_on_the_types(workspace: Workspace) -> None:
     check_equal(metrics(guarded.cluster.nodes[1])["requests_denied_total"], 1)
 
 
-def test_the_order_of_names_is_kept_on_request(workspace: Workspace) -> None:
+def test_the_order_of_names_is_kept(workspace: Workspace) -> None:
     node = workspace.node(console=PORT)
     run(node, "versions s --count 20")
     routes = {"z": {"y": "1", "x": "2"}, "m": "3", "a": "4"}
-    check("--keep-order" in apply(node, routes).err, "the loss of the order is announced")
-    diff(node, routes, 0)
-    check_equal(names(node), "amz")
-    first = index_of(apply(node, routes, "--keep-order"))
+    first = index_of(apply(node, routes))
     for name in "json", "yaml", "toml", "properties", "consul":
         text = run(node, f"export s --format {name}").out
         run(node, f"diff s -f - --format {name}", 0, text)
@@ -108,7 +105,7 @@ def test_the_order_of_names_is_kept_on_request(workspace: Workspace) -> None:
     run(node, f"revert s {first}")
     check_equal([names(node), names(node, "s.z"), names(node, "copy")], ["zma", "yx", "maz"])
     run(node, "put s.extra 1")
-    run(node, f"snapshot restore {backup} s --yes --keep-new")
+    run(node, f"snapshot restore {backup} s --yes --keep-new", 1)
     check_equal(names(node), "mazextra")
 
 
@@ -157,7 +154,7 @@ def test_errors_show_no_secret(workspace: Workspace) -> None:
     for ran in (
         run(node, f"render --from s.app {template}:{template}.out", 1),
         run(node, f"apply - --format json --to s.app --schema {schema}", 2, b"{}"),
-        run(node, "put s.app.n hunter2"),
+        run(node, "put s.app.n hunter2", 2),
     ):
         check(ran.err != "" and "hunter" not in ran.err, ran.err)
 
@@ -257,10 +254,15 @@ def test_a_key_is_not_lost_in_silence_to_keys_below_it(workspace: Workspace) -> 
     node = workspace.node()
     for to in "s", "t":
         apply(node, {"log": "a"}, to=to)
-    check("s.log loses its value" in apply(node, {"log": {"level": "b"}}).err, "apply warns")
-    ran = run(node, "exec --once --env t --env s -- printenv LOG LOG_LEVEL")
-    check_equal(ran.lines, ["a", "b"])
-    check("are dropped" in run(node, "exec --once --env s --env t -- true").err, "exec warns")
+    check(
+        "s.log would lose" in run(node, "apply - --format yaml --to s", 4, b"log: {level: b}").err,
+        "apply refuses",
+    )
+    apply(node, {"log": {"level": "b"}}, "--prune")
+    for layers in "t --env s", "s --env t":
+        check_equal(
+            run(node, f"exec --once --env {layers} -- printenv LOG LOG_LEVEL").lines, ["a", "b"]
+        )
 
 
 def test_a_move_in_a_transaction_keeps_marks_and_types(workspace: Workspace) -> None:
@@ -290,7 +292,7 @@ def test_a_restore_unmasks_nothing(workspace: Workspace) -> None:
     backup = os.path.join(workspace.path, "backup")
     run(node, f"backup save {backup}")
     run(node, "secret s.i")
-    for key in "s.i.a.x", "--secret s.j.x", "--secret s.k", "-p --secret s.j.new.k":
+    for key in "s.i.a.x", "--secret --type text s.j.x", "--secret s.k", "-p --secret s.j.new.k":
         run(node, f"put {key} hunter")
     for what in "v.e --to s.e", "v.t --to s.t", "v.e.k --to s.ek", "i", "j", "k", "v.e --to s.e":
         run(node, f"backup restore {backup} s.{what} -y")

@@ -355,7 +355,6 @@ static int s_apply (s_apply_t *self)
         rc = document_apply_send (&self->apply, dt_text (s_flag (self, "message")), &index);
     }
     if (rc == 0) {
-        document_apply_say_order (&self->apply);
         s_survey (self, is_dry);
         s_report (self, index, is_dry);
     }
@@ -402,7 +401,7 @@ int dtctl_diff_file (dtctl_t *dtctl)
 static const dtctl_flag_t s_apply_flags[] = {
     {"to", 0, "PATH", "the directory in the store that is to hold the file's content", false},
     {"prune", 0, NULL, "also remove the keys that the file does not have", false},
-    {"keep-order", 0, NULL, "store the order of each map's names; later applies keep it up", false},
+    {"keep-order", 0, NULL, "store the order of sorted names too, so that keys added later come last", false},
     {"allow-empty", 0, NULL, "let --prune remove everything if the file is empty", false},
     {"dry-run", 'n', NULL, "only show the changes, and a token for --expect", false},
     {"keys-only", 'k', NULL, "in a dry run, show only names, without values", false},
@@ -429,7 +428,7 @@ const dtctl_command_t dtctl_command_apply = {
     "a whole. Temporary keys, locks and topics are left alone. If the subtree changes while apply\n"
     "runs, nothing is written and the exit code is 4.\n"
     "\n"
-    "  dtctl apply shop.yaml --to shop --prune --keep-order --dry-run\n"
-    "  dtctl apply shop.yaml --to shop --prune --keep-order -m 'use the new database'\n",
+    "  dtctl apply shop.yaml --to shop --prune --dry-run\n"
+    "  dtctl apply shop.yaml --to shop --prune -m 'use the new database'\n",
     s_apply_flags, 1, 1, dtctl_apply};
 // clang-format on

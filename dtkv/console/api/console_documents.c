@@ -282,7 +282,6 @@ static void s_apply (s_put_t *self, console_call_t *call)
                               document_apply_send (apply, self->message, &index) != 0)) {
         return;
     }
-    document_apply_say_order (apply);
     console_caller_warn (&self->caller);
     console_changes_t changes = {0};
     document_apply_each (apply, s_add_change, &changes);

@@ -51,20 +51,22 @@ static void s_make_token (document_apply_t *self)
     (void) snprintf (self->token, sizeof self->token, "%016" PRIx64, hash);
 }
 
-// Without pruning, a user expects no key to go. Release 0.3.0 replaces it, so this only warns.
-static void s_note_replaced (document_apply_t *self)
+// Without pruning, a user expects no key to go.
+static int s_check_replaced (document_apply_t *self)
 {
     for (size_t i = 1; !self->prune && i < self->changes.count; i++) {
         const document_entry_t *old = self->changes.changes[i - 1].before;
         const document_entry_t *fresh = self->changes.changes[i].after;
         if (old && fresh && fresh->type == CONFIG_MAP && old->type != CONFIG_NULL &&
             document_entry_compare (old, fresh) == 0) {
-            service_note_at (self->caller,
-                             document_whole_path (&self->whole, self->path, old->path),
-                             "loses its value, because the file has keys below it; to keep both, "
-                             "put both in one .properties file");
+            return service_refuse_at (
+                self->caller, SERVICE_IN_THE_WAY,
+                document_whole_path (&self->whole, self->path, old->path),
+                "would lose its value, because the file has keys below it; remove the key first, "
+                "give --prune (HTTP: prune), or put both in one .properties file");
         }
     }
+    return 0;
 }
 
 int document_apply_compare (document_apply_t *self)
@@ -80,28 +82,8 @@ int document_apply_compare (document_apply_t *self)
     if (rc != 0) {
         return caller->refuse (caller, SERVICE_IN_THE_WAY, error.text);
     }
-    s_note_replaced (self);
     s_make_token (self);
-    return 0;
-}
-
-void document_apply_say_order (document_apply_t *self)
-{
-    if (self->changes.stays_plain) {
-        service_note_at (self->caller, self->path.bytes > 0 ? self->path : dt_text ("the root"),
-                         "has the file's values, but not its quoting or order, so a program may "
-                         "misread an export; to store them, give --keep-order (HTTP: keep_order)");
-    } else if (self->changes.unordered) {
-        dt_buffer_t name = {0};
-        config_value_path (self->changes.unordered, &name);
-        const dt_bytes_t path =
-            document_whole_path (&self->whole, self->path, dt_bytes (name.data, name.bytes));
-        service_note_at (
-            self->caller, path.bytes > 0 ? path : dt_text ("the root"),
-            "will be read with its names sorted, not in the file's order; if the order "
-            "matters, give --keep-order (HTTP: keep_order)");
-        dt_buffer_deinit (&name);
-    }
+    return s_check_replaced (self);
 }
 
 int document_apply_check (document_apply_t *self,

@@ -13,7 +13,7 @@ typedef struct {
     service_caller_t *caller;
     dt_bytes_t path;
     bool prune;       // What the document lacks counts as a difference.
-    bool keeps_order; // Store the order of all maps, and not only of those that have one.
+    bool keeps_order; // Store the order of all maps, even of those that are sorted.
     config_value_t
         *document; // An owned map or list. After the comparison it is the resulting state.
     document_stored_t stored;
@@ -32,9 +32,6 @@ bool document_apply_is_secret (void *apply, const config_value_t *value);
 
 // Find the changes and their token. The functions below may be called once this has succeeded.
 int document_apply_compare (document_apply_t *self);
-
-// Note that the order of a map's names or a file's spelling is lost, if that is so.
-void document_apply_say_order (document_apply_t *self);
 
 // Call `check` with the whole path of each entry to be written, and stop at its first failure. A zero
 // follows the path. Then refuse changes that do not fit one write.

@@ -156,8 +156,7 @@ static int s_flatten (document_changes_t *self, document_entries_t *stored,
         s_note_types (stored, existing, &path);
         dt_buffer_deinit (&path);
     }
-    self->stays_plain = !keeps_order && config_order_leave_plain (document, existing);
-    self->unordered = config_order_keep (document, existing, keeps_order);
+    config_order_keep (document, existing, keeps_order);
     config_repeats_share_secrets (document, existing);
     config_secrets_follow (document, existing);
     config_repeats_drop (prune ? NULL : existing, document);

@@ -21,13 +21,11 @@ typedef struct {
     dt_patch_item_t *items; // Owned: the patch that makes the changes.
     size_t item_count;
     document_entries_t orders; // For each map whose order changes, the two entries of that change.
-    const config_value_t *unordered; // A map of the document whose order is lost, or NULL.
-    bool stays_plain; // The file's spelling or order is not stored; see config_order_leave_plain.
 } document_changes_t;
 
 // Compare a document, which is a map or a list, with sorted entries, which get their types and must
 // outlive `self`. Without `prune`, what stays is added to the document. Call deinit in any case.
-// With `keeps_order`, the order of all maps is stored, and not only of those that have one.
+// With `keeps_order`, the order of all maps is stored, even of those that are sorted.
 // DT_ERR_INVALID: something in the subtree is in the way; `error` says what.
 // DT_ERR_TOO_BIG: the result exceeds the room.
 int document_changes_init (document_changes_t *self, document_entries_t *stored,

@@ -156,14 +156,6 @@ dt_bytes_t document_put_value (document_lookup_t *lookup, dt_bytes_t path, dt_by
                              : "is not text, so the new value is stored without its line end");
         return s_keep (buffer, plain);
     }
-    if (!plain.data && type != PROTOCOL_TYPE_TEXT) {
-        char why[256];
-        (void) snprintf (why, sizeof why,
-                         "has the type %s, but the new value is not %s, so programs will read it "
-                         "as text; to change the type, use dtctl put --type (HTTP: type)",
-                         protocol_type_name (type), s_examples[type]);
-        service_note_at (lookup->caller, path, why);
-    }
     return value;
 }
 
@@ -191,22 +183,39 @@ dt_bytes_t document_put_expected (document_lookup_t *lookup, dt_bytes_t path, dt
     return value;
 }
 
-dt_bytes_t document_put_one (service_caller_t *caller, dt_bytes_t path, dt_bytes_t value,
-                             dt_buffer_t *buffer)
+// The node has the same rule, but not below feature level 13, and not for a write that also sets a mark.
+static int s_put_one (service_caller_t *caller, dt_bytes_t path, dt_bytes_t *value,
+                      dt_buffer_t *buffer)
 {
     document_lookup_t lookup = {.caller = caller};
+    protocol_traits_t traits = 0;
     document_put_announce (&lookup, path);
-    value = document_put_value (&lookup, path, value, buffer);
+    *value = document_put_value (&lookup, path, *value, buffer);
+    if (s_may_have_type (&lookup, path)) {
+        (void) document_lookup_get (&lookup, document_prefix (path), document_segment (path),
+                                    &traits);
+    }
     document_lookup_deinit (&lookup);
-    return value;
+    const protocol_type_t type = protocol_traits_type (traits);
+    if (type == PROTOCOL_TYPE_TEXT || type > PROTOCOL_TYPE_DATETIME ||
+        s_plain (type, *value).data) {
+        return 0;
+    }
+    char why[256];
+    (void) snprintf (why, sizeof why,
+                     "has the type %s, but the new value is not %s; to change the type, use dtctl "
+                     "put --type (HTTP: type)",
+                     protocol_type_name (type), s_examples[type]);
+    return service_refuse_at (caller, SERVICE_INVALID, path, why);
 }
 
 int document_choice_value (const document_choice_t *self, service_caller_t *caller, dt_bytes_t path,
                            dt_bytes_t *value, dt_buffer_t *buffer)
 {
     if (!self->sets_type) {
-        *value = document_put_one (caller, path, *value, buffer);
-    } else if (self->type != PROTOCOL_TYPE_TEXT) {
+        return s_put_one (caller, path, value, buffer);
+    }
+    if (self->type != PROTOCOL_TYPE_TEXT) {
         if (!config_type_convert ((config_type_t) self->type, value->data, value->bytes, buffer)) {
             return service_refuse (caller, SERVICE_INVALID, "the value is not %s",
                                    s_examples[self->type]);

@@ -16,13 +16,9 @@ bool document_type_named (dt_bytes_t name, protocol_type_t *type);
 void document_put_announce (document_lookup_t *lookup, dt_bytes_t path);
 
 // The bytes to store: the value, or its plain form (protocol_scalar.h) in `buffer`. There is a note if
-// they differ from the value, or if it does not fit the key's type.
+// they differ from the value.
 dt_bytes_t document_put_value (document_lookup_t *lookup, dt_bytes_t path, dt_bytes_t value,
                                dt_buffer_t *buffer);
-
-// Both, for a single put.
-dt_bytes_t document_put_one (service_caller_t *caller, dt_bytes_t path, dt_bytes_t value,
-                             dt_buffer_t *buffer);
 
 // The bytes that a condition must compare with an announced key to find what a put of `value` has
 // stored, from any client. They may be in `buffer`.
@@ -37,7 +33,8 @@ typedef struct {
     bool is_directory;
 } document_choice_t;
 
-// As document_put_one, but the value is converted to a chosen type, or refused if it does not fit.
+// For a single put. The value is converted to a chosen type, or else read as the key's type. It is refused
+// if it does not fit.
 int document_choice_value (const document_choice_t *self, service_caller_t *caller, dt_bytes_t path,
                            dt_bytes_t *value, dt_buffer_t *buffer);
 
