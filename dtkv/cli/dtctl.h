@@ -196,6 +196,10 @@ dt_call_options_t dtctl_write_options (dtctl_t *self, uint32_t flags);
 // a directory's path, as ls prints it. Returns 0, or an exit code after complaining.
 int dtctl_take_path (dtctl_t *self, const char *text, bool root_allowed, dt_bytes_t *path);
 
+// The same for a subtree that the command changes or acts on. It may be the root, but not the empty text
+// that an unset variable leaves.
+int dtctl_take_scope (dtctl_t *self, const char *text, dt_bytes_t *path);
+
 // Take a value from where the command line says: --file F, `-` (standard input), or the argument at
 // this place (missing: usage error). buffer holds what was read and is the caller's. Needs
 // dtctl_connect, for the limit.

@@ -38,7 +38,8 @@ const void *dtctl_take_action (dtctl_t *self, const void *rows, size_t row_bytes
     {"settle", 0, "DURATION", "act on changes when none has come for this time (default: 250ms)", false}, \
     {"settle-max", 0, "DURATION", "wait at most so long for that (default: 20 times --settle)", false}, \
     {"stagger", 0, "DURATION", "then wait a random time up to this, so that machines do not act together", false}, \
-    {"cache", 0, "DIR", "where to cache the last state, or `none` (default: ~/.cache/dongting)", false}
+    {"cache", 0, "DIR", "where to cache the last state, or `none` (default: ~/.cache/dongting)", false}, \
+    {"cache-secrets", 0, NULL, "let the cache hold secret values, unencrypted, if the result needs any", false}
 #define DTCTL_FLAG_PARENTS {"parents", 'p', NULL, "create missing parent directories", false}
 #define DTCTL_FLAG_PARENTS_ALWAYS(who) {"parents", 'p', NULL, who "create missing parent directories, which is the default", false}
 #define DTCTL_FLAG_TRACE {"trace", 0, NULL, "show where the time went, from connecting to the reply", false}

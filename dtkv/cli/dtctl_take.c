@@ -59,6 +59,12 @@ int dtctl_take_path (dtctl_t *self, const char *text, bool root_allowed, dt_byte
     return 0;
 }
 
+int dtctl_take_scope (dtctl_t *self, const char *text, dt_bytes_t *path)
+{
+    return *text ? dtctl_take_path (self, text, true, path)
+                 : dtctl_usage (self, "the path is empty; for the whole tree, give . as the path");
+}
+
 int dtctl_check_key (dtctl_t *self, const char *where, dt_bytes_t key, bool root_allowed)
 {
     const dt_limits_t *limits = &self->limits;

@@ -92,5 +92,13 @@ def test_logs_and_settings_are_for_operators(workspace: Workspace) -> None:
     check(secrets and not any(secret in text for secret in secrets), "no secret of the cluster's")
 
 
+def test_the_command_of_the_upload_and_its_output_are_left_out(workspace: Workspace) -> None:
+    command = "echo hunter1\necho hunter2; exit 1"
+    node = workspace.node(backup_dir=workspace.directory("backups"), backup_upload=command)
+    node.wait_log("hunter2")
+    text = node.ctl("debug", "bundle", "-").text
+    check("hunter" not in text and "ended with exit code 1" in text, text)
+
+
 if __name__ == "__main__":
     lib.main(globals())

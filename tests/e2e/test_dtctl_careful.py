@@ -67,5 +67,36 @@ def test_what_was_done_in_part_is_no_success(workspace: Workspace) -> None:
     check_equal(node.ctl("ls", "-Rv").lines, ["d\tin the way", "e\t2"])
 
 
+def test_an_empty_text_is_no_condition_guard_or_bound(workspace):
+    node = workspace.node()
+    for key in "top", "d.a", "d.b", "d.sub.c":
+        node.ctl("put", "-p", key, "1")
+    backup = f"{workspace.path}/backup"
+    node.ctl("backup", "save", backup)
+    before = node.ctl("ls", "-Rv", ".").lines
+    for line in (
+        "rm d -y --prefix _",
+        "rm d -y --from _",
+        "rm d -y --from a --to _",
+        "rm _ -y --prefix t",
+        "rm -ry _",
+        "rm d -y --all --to b",
+        "put d.a 2 --guard _",
+        "put d.a 2 --guard l=1 --guard _",
+        "cas d.a 2 --value _",
+        "cas d.a 2 --version _",
+        "versions _ --off -y",
+        "secret --off _",
+        f"backup restore {backup} _ -y",
+        f"backup restore {backup} d --to _ -y",
+        "revert _ 1",
+    ):
+        node.ctl(*("" if word == "_" else word for word in line.split()), code=2)
+    node.ctl("txn", "if exists ''", "then rm top", code=2)
+    check_equal(node.ctl("ls", "-Rv", ".").lines, before)
+    node.ctl("rm", "d", "--all", "-y")
+    check_equal(node.ctl("ls", "-k", "d").lines, ["sub"])
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -148,14 +148,16 @@ def test_files_follow_a_subtree_to_another_group(workspace: lib.Workspace) -> No
         check_equal(site.run(*EXEC, "--", "printenv", "SQL_HOST").lines, [value])
 
 
-def test_a_password_with_a_quote_gives_valid_json_or_a_warning(workspace: lib.Workspace) -> None:
+def test_a_password_with_a_quote_gives_valid_json_or_an_error(workspace: lib.Workspace) -> None:
     site = Site(workspace, workspace.node().endpoint)
     site.run("put", "shop.sql.password", 'a"\\b')
     site.write("plain", '{"p": "{{sql.password}}"}')
     site.write("tag", '{"p": {{ sql.password | tojson }} }')
     site.write("all.jq", "{p: .sql.password}")
-    said = site.run(*RENDER[:-1], "plain:1.json", "tag:2.json", "all.jq:3.json").err
-    check_equal(re.findall(r"of (\S+) is not valid JSON", said), ["1.json"])
+    site.write("1.json", "{}")
+    site.refuses(ERROR, "is not valid JSON", *RENDER[:-1], "plain:1.json")
+    check_equal(site.read("1.json"), "{}")
+    site.run(*RENDER[:-1], "tag:2.json", "all.jq:3.json")
     check_equal([json.loads(site.read(f"{n}.json")) for n in (2, 3)], [{"p": 'a"\\b'}] * 2)
 
 
@@ -266,7 +268,7 @@ def test_layers_are_merged_and_cached(workspace: lib.Workspace) -> None:
         check_equal(json.loads(site.read("out")), expected)
         lines = site.run(*run, *flags, "--", "env").lines
         variables = [line for line in lines if line.startswith("X_")]
-        check_equal(variables, ["X_K=plain", "X_L_0=c", "X_SQL_HOST=x", "X_SQL_PORT=2"])
+        check_equal(variables, ["X_K=plain", "X_K_A=1", "X_L_0=c", "X_SQL_HOST=x", "X_SQL_PORT=2"])
         (site.path / "out").unlink()
         if not flags:
             node.stop()
@@ -280,9 +282,12 @@ def test_a_later_layer_wins_in_any_spelling_and_keeps_the_type(workspace: lib.Wo
     ):
         site.run("apply", "-", "--format", "yaml", "--to", path, stdin=document)
     site.write("in", "{{web | tojson}} {{db.pool.max}}{{#debug}} debug{{/debug}}")
-    ran = site.run("render", "--from", "base", "--from", "prod", "in:out")
+    render = ("render", "--from", "base", "--from", "prod", "in:out")
+    site.run(*render)
     check_equal(site.read("out"), '{"port":81} 2')
-    check("size is not a number" in ran.err, ran)
+    site.run("put", "prod.debug", "flase")
+    site.refuses(ERROR, "neither true nor false: debug", *render)
+    site.run("put", "prod.debug", "no")
     show = ("--", "printenv", "WEB_PORT", "DB_POOL_MAX", "A_B")
     run = ("exec", "--env", "base", "--env", "prod", *show)
     check_equal(site.run(*run).lines, ["81", "2", "2"])
@@ -585,6 +590,62 @@ def test_a_denial_removes_the_cache(workspace: lib.Workspace) -> None:
     guarded.admin("access", "rm", "app")
     until(lambda: site.run(*EXEC, "-t", "1s", *PRINT, code=None).code == DENIED, "a refusal")
     check_equal(list(site.path.glob("cache/*")), [])
+
+
+def _is_cached(site: Site, text: bytes) -> bool:
+    return any(text in file.read_bytes() for file in (site.path / "cache").glob("*"))
+
+
+def test_the_cache_has_a_secret_only_on_request(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    site = Site(workspace, node.endpoint)
+    os.umask(0o022)
+    site.run("put", "shop.sql.password", "hunter")
+    site.run("put", "-p", "over.sql.password", "hunter2")
+    site.write("host", "{{sql.host}}")
+    host = (*RENDER[:-1], "host:1")
+    layered = (*RENDER[:-1], "--from", "over", "host:2")
+    inner = ("render", "--from", "over.sql", "--cache-secrets", "password:3")
+    site.write("password", "{{password}}")
+    site.run(*host)
+    check(_is_cached(site, b"hunter"), "a value without the mark is cached")
+    site.run("secret", "shop.sql.password")
+    for command in host, layered, RENDER, (*EXEC, *PRINT):
+        site.run(*command)
+    check(not _is_cached(site, b"hunter"), "no secret is cached")
+    site.run("secret", "over")
+    site.run(*inner)
+    node.stop()
+    for name in "1", "2", "3", "out":
+        (site.path / name).unlink()
+    for command in host, layered, inner:
+        site.run(*command, *BRIEFLY)
+    check_equal([site.read(name) for name in "123"], ["a", "a", "hunter2"])
+    check_equal([(site.path / name).stat().st_mode & 4 for name in "13"], [4, 0])
+    site.refuses(UNAVAILABLE, "cannot start from the cache", *RENDER, *BRIEFLY)
+    site.refuses(UNAVAILABLE, "cannot start from the cache", *EXEC, *BRIEFLY, *PRINT)
+    (site.path / "1").unlink()
+    site.write("host", "{{sql.password}}")
+    site.refuses(UNAVAILABLE, "a secret that is not cached", *host, *BRIEFLY)
+
+
+def test_a_secret_goes_into_no_file_that_all_can_read(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    site.run("secret", "shop.sql.password")
+    site.write("coded", "{{sql.password | @base64}}")
+    site.run(*RENDER, "coded:coded.out")
+    for name in "out", "coded.out":
+        check_equal((site.path / name).stat().st_mode & 0o777, 0o600, name)
+    site.run("export", "shop.sql", "files")
+    for name in "out", "files/password":
+        (site.path / name).chmod(0o644)
+    site.put("b")
+    site.refuses(ERROR, "chmod o-r", *RENDER)
+    site.refuses(ERROR, "chmod o-r", *EXEC, "--env-file", "out", *PRINT)
+    check("chmod o-r" in site.run("export", "shop.sql", "files", code=ERROR).err, "export")
+    check_equal([site.read(name) for name in ("out", "files/password")], ["a a", "a"])
+    site.run(*RENDER, "--mode", "644")
+    check_equal(site.read("out"), "b b")
 
 
 if __name__ == "__main__":

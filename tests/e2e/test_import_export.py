@@ -6,6 +6,7 @@ import random
 import re
 import signal
 import stat
+import struct
 
 import lib
 from lib import check, check_equal
@@ -329,6 +330,28 @@ def test_an_interrupted_import_says_how_far_it_came(workspace):
         check("interrupted after" in err, err)
     node.ctl("import", source, "--to", "t")
     check_equal(node.ctl("ls", "-R", "--count-only", "t").text.strip(), "5025", "keys")
+
+
+def test_a_file_that_is_overwritten_keeps_its_acl(workspace):
+    name, nobody = "system.posix_acl_access", 0xFFFFFFFF
+    entries = (1, 6, nobody), (2, 4, 12345), (4, 0, nobody), (16, 4, nobody), (32, 0, nobody)
+    acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *entry) for entry in entries)
+    node = workspace.node()
+    node.ctl("put", "-p", "app.k", "old")
+    top = workspace.path
+    commands = {"files/k": ("export", "app", f"{top}/files"), "snapshot": ("snapshot", "save", f"{top}/snapshot"),
+                "bundle": ("debug", "bundle", f"{top}/bundle"), "backup/manifest.json": ("backup", "save", f"{top}/backup")}
+    for file, command in commands.items():
+        node.ctl(*command)
+        try:
+            os.setxattr(f"{top}/{file}", name, acl)
+        except OSError as error:
+            raise lib.Skipped(f"no ACLs here: {error}") from None
+        before = os.stat(f"{top}/{file}").st_ino
+        node.ctl("put", "app.k", file)
+        node.ctl(*command)
+        check(os.stat(f"{top}/{file}").st_ino != before, f"{file} is replaced")
+        check_equal(os.getxattr(f"{top}/{file}", name), acl, file)
 
 
 if __name__ == "__main__":

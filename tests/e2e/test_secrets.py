@@ -1,6 +1,7 @@
 """A secret stays masked, whichever client renames, replaces or removes it, in any group."""
 
 import json
+import os
 import time
 from contextlib import closing
 
@@ -169,6 +170,7 @@ def test_a_preview_without_history_masks_only_a_file_that_may_hold_a_secret(work
     for top in "open", "late", "up.in":
         render(top)
     run(node, "secret late.d.k")
+    os.chmod(f"{template}.late", 0o600)
     render("late")
     script(node, "rm open.d.k; rm late.d.k; rm -ry up; mkdir -p up.in.d")
     run(node, f"forget {index_of(run(node, 'put other 1'))}")

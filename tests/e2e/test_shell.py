@@ -90,5 +90,22 @@ def test_words_are_completed_for_scripts(workspace):
     check_equal(offered("--raw", "--", "get", "with.").text, "with.'a blank' \n")
 
 
+def test_the_history_has_no_secret(workspace):
+    node = workspace.node()
+    node.ctl("put", "--secret", "old", "1")
+    history = os.path.join(workspace.path, "history")
+    env = {**os.environ, "TERM": "vt100", "DTCTL_HISTORY": history}
+    shell = Terminal(workspace, [workspace.program("dtctl"), "-e", node.endpoint, "shell"], env)
+    kept = ["put open 1", "secret late", "rm old"]
+    for line in ("put --secret new hunter", "put old hunter", "cas --value hunter --remove new", "putt old hunter",
+                 "txn 'put old hunter'", "put late hunter", *kept, "exit"):
+        shell.wait("dongting> ")
+        shell.type(line + "\n")
+        shell.wait("\r\n")
+    check_equal(shell.process.wait(lib.WAIT_S), 0, "exit code")
+    with open(history, encoding="utf-8") as file:
+        check_equal(file.read().replace("\\040", " ").splitlines()[1:], [*kept, "exit"])
+
+
 if __name__ == "__main__":
     lib.main(globals())

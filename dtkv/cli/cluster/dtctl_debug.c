@@ -214,6 +214,23 @@ static int s_ask_report (dt_client_t *client, dt_result_t **result)
     return dt_client_admin (client, DT_ADMIN_REPORT, dt_bytes (NULL, 0), NULL, result);
 }
 
+// The command of backup-upload may hold a password, and so may its output in the log.
+static void s_add_lines (dt_buffer_t *out, const char *at, size_t bytes)
+{
+    static const char setting[] = "backup-upload";
+    for (const char *end = at + bytes, *next; at < end; at = next) {
+        next = memchr (at, '\n', (size_t) (end - at));
+        next = next ? next + 1 : end;
+        const char *cut = memmem (at, (size_t) (next - at), setting, strlen (setting));
+        while (cut && cut < next && *cut != '=' && *cut != ':') {
+            cut++;
+        }
+        const bool hides = cut && next - cut > 4 && memcmp (cut, "= \"\"", 4) != 0;
+        dt_buffer_append (out, at, (size_t) ((hides ? cut + 1 : next) - at));
+        dt_buffer_printf (out, "%s", hides ? " (left out)\n" : "");
+    }
+}
+
 // False: it is still being made.
 static bool s_take_report (s_bundle_t *self, const dt_group_node_t *node, const dt_result_t *result)
 {
@@ -232,7 +249,7 @@ static bool s_take_report (s_bundle_t *self, const dt_group_node_t *node, const 
         char what[32];
         snprintf (what, sizeof what, "%.*s", (int) name.bytes, (const char *) name.data);
         s_section (self, node, what);
-        dt_buffer_append (&self->text, text.data, text.bytes);
+        s_add_lines (&self->text, (const char *) text.data, text.bytes);
     }
     return true;
 }

@@ -53,7 +53,7 @@ static int s_take_path (dtctl_t *ctl, admin_move_t *self)
 {
     cluster_subtree_t *subtree = &self->plan.goal.subtree;
     dt_bytes_t path;
-    int rc = dtctl_take_path (ctl, ctl->args.arguments[0], true, &path);
+    int rc = dtctl_take_scope (ctl, ctl->args.arguments[0], &path);
     if (rc != 0) {
         return rc;
     }

@@ -168,7 +168,7 @@ static int dtctl_quota (dtctl_t *self)
     dt_bytes_t path;
     int rc = set ? s_take_limits (self, &limits) : 0;
     rc = rc ? rc : dtctl_connect (self);
-    rc = rc ? rc : dtctl_take_path (self, text ? text : ".", true, &path);
+    rc = rc ? rc : dtctl_take_scope (self, text ? text : ".", &path);
     if (rc != 0 || !text) {
         return rc ? rc : dtctl_own_each_path (self, PROTOCOL_RIGHT_LIST, s_show_below);
     }

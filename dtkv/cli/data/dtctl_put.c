@@ -305,7 +305,7 @@ static int dtctl_secret (dtctl_t *self)
     dt_bytes_t path;
     dt_result_t *result = NULL;
     int rc = dtctl_connect (self);
-    rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
+    rc = rc == 0 ? dtctl_take_scope (self, self->args.arguments[0], &path) : rc;
     rc = rc == 0 ? document_mark_secret (DTCTL_CALLER (self), path, is_secret, &result) : rc;
     if (rc == 0) {
         s_report (self, path, is_secret ? "marked" : "unmarked", result);
@@ -562,6 +562,10 @@ static int s_take_condition (dtctl_t *self, dt_condition_t *condition)
         condition->absent = true;
     } else if (strcmp (given, "value") == 0) {
         condition->value = dt_text (dtctl_args_value (&self->args, "value"));
+        if (condition->value.bytes == 0) {
+            return dtctl_usage (self, "--value is empty; for a missing key, give --absent, and for "
+                                      "an empty value, use --version or dtctl txn");
+        }
     } else {
         condition->compare = strcmp (given, "version") == 0 ? DT_COMPARE_VERSION : DT_COMPARE_INDEX;
         int rc = dtctl_take_number (self, given, UINT64_MAX, &condition->number);
@@ -657,7 +661,7 @@ const dtctl_command_t dtctl_command_put = {
     "Use - to read the value from standard input. Standard input and --file accept any bytes.\n"
     "\n"
     "A key that has a type keeps it. A boolean stores False or off as false, with a note. A value that\n"
-    "does not fit the type, such as +49 in a number, is stored as it is, with a warning.\n"
+    "does not fit the type, such as +49 in a number, is refused; --type changes the type.\n"
     "\n"
     "If a temporary key has expired, --keep-ttl creates a permanent key in its place. To prevent\n"
     "that, add --ttl or --owned, which then apply only to a new key (from feature level 11).\n\n"

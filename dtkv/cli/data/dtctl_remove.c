@@ -443,10 +443,29 @@ static int s_take_range (dtctl_t *self, dtctl_range_t *range)
     dt_bytes_t path;
     int rc =
         dtctl_args_has (&self->args, "recursive")
-            ? dtctl_usage (self, "--recursive cannot be combined with --prefix, --from or --to")
+            ? dtctl_usage (self, "--recursive cannot be combined with --prefix, --from, --to or --all")
             : dtctl_connect (self);
-    rc = rc ? rc : dtctl_take_path (self, self->args.arguments[0], true, &path);
+    rc = rc ? rc : dtctl_take_scope (self, self->args.arguments[0], &path);
     return rc ? rc : s_remove_range (self, path, &range->range);
+}
+
+// An unset variable in a script must not widen the range.
+static int s_check_bounds (dtctl_t *self, dtctl_range_t *range)
+{
+    static const char *const flags[] = {"prefix", "from", "to"};
+    const bool is_all = dtctl_args_has (&self->args, "all");
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        const char *bound = dtctl_args_value (&self->args, flags[i]);
+        if (bound && is_all) {
+            return dtctl_usage (self, "--all cannot be combined with --%s", flags[i]);
+        }
+        if (bound && !*bound) {
+            return dtctl_usage (self, "--%s is empty; leave it out, or give --all instead to remove "
+                                      "all keys of the directory", flags[i]);
+        }
+    }
+    range->given |= is_all;
+    return 0;
 }
 
 static int dtctl_remove (dtctl_t *self)
@@ -454,6 +473,7 @@ static int dtctl_remove (dtctl_t *self)
     dt_bytes_t path;
     dtctl_range_t range = {0};
     int rc = dtctl_range_take (&range, self, true);
+    rc = rc ? rc : s_check_bounds (self, &range);
     if (rc != 0 || range.given) {
         rc = rc ? rc : s_take_range (self, &range);
         dtctl_range_deinit (&range);
@@ -491,6 +511,7 @@ static const dtctl_flag_t s_rm_flags[] = {
     DTCTL_FLAG_PREFIX ("include only children whose names begin with TEXT"),
     DTCTL_FLAG_FROM_NAME,
     DTCTL_FLAG_TO_NAME,
+    {"all", 0, NULL, "include all children", false},
     {0},
 };
 
@@ -500,7 +521,7 @@ const dtctl_command_t dtctl_command_rm = {
     "A subtree of any size is removed in one write. Below feature level 10, one with more entries\n"
     "than batch_items_max (see dtctl info) is removed in several steps.\n"
     "If the subtree contains a topic, nothing is removed; use dtctl topic rm first.\n"
-    "With --prefix, --from or --to, KEY names a directory. Only the matching keys in that directory\n"
+    "With --prefix, --from, --to or --all, KEY names a directory. Only the matching keys in it\n"
     "are removed. The directory itself and its subdirectories are kept.\n"
     "\n"
     "  dtctl rm app.db.url\n"

@@ -182,7 +182,9 @@ static bool s_take_path (dtctl_words_t *words, txn_statement_t *item)
     dtctl_word_t word;
     while (dtctl_words_next (words, &word)) {
         if (!word.bare || word.bytes < 2 || words->out->data[word.at] != '-') {
-            return s_keep (&word, item, TXN_PATH);
+            return word.bytes == 0 && item->section == TXN_IF
+                       ? s_fail_at (words, &word, "the path is empty; for the root, write a dot")
+                       : s_keep (&word, item, TXN_PATH);
         }
         if (!s_take_flag (words, &word, item)) {
             return false;

@@ -164,7 +164,7 @@ static int dtctl_versions (dtctl_t *self)
     dt_bytes_t path = {0};
     int rc = s_take_limits (self, &given);
     rc = rc == 0 ? dtctl_connect (self) : rc;
-    rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
+    rc = rc == 0 ? dtctl_take_scope (self, self->args.arguments[0], &path) : rc;
     if (rc != 0) {
         return rc;
     }
@@ -238,7 +238,7 @@ int dtctl_forget_versions (dtctl_t *self)
 {
     dt_bytes_t path = {0};
     int rc = dtctl_connect (self);
-    rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
+    rc = rc == 0 ? dtctl_take_scope (self, self->args.arguments[0], &path) : rc;
     dt_versions_cursor_t cursor = {0};
     dt_result_t *result = NULL;
     for (uint64_t total = 0, erased = 0; rc == 0; total += erased) {

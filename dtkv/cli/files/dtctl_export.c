@@ -17,19 +17,21 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "dtkv/backup/backup_rights.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/cli/files/dtctl_name.h"
-#include "dtkv/cli/text/dtctl_target.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_list.h"
-#include "dtkv/service/tree/document_types.h"
+#include "dtkv/service/tree/document_secrets.h"
 
 #define S_TOPIC "a topic; save its messages with dtctl read -o json"
 
 typedef struct {
     dtctl_t *dtctl;
+    dt_bytes_t path; // Of the subtree.
     int root_fd;
     bool skip_links;
     dt_buffer_t parent; // segments of the directory that parent_fd is
@@ -38,6 +40,7 @@ typedef struct {
     dt_buffer_t last;   // key of the last entry
     dt_buffer_t files;  // size_t: how many bytes of it are keys that have a file of their name
     json_t *stale;      // The `%types` keys that have a file, and have not been listed.
+    document_secrets_t secrets;
     uint64_t drafts;    // names tried
     dtctl_progress_t progress;
     uint64_t written; // files
@@ -226,14 +229,14 @@ static bool s_create_draft (s_export_t *self, int folder_fd, char *draft, size_t
 }
 
 // What is replaced keeps its rights, and stays until the new one is whole and on the disk.
-static bool s_make_like (int folder_fd, const char *draft, const struct stat *before)
+static bool s_make_like (int folder_fd, const char *draft, const char *name)
 {
     int fd = openat (folder_fd, draft, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) {
         return false;
     }
-    dtctl_target_keep_rights (fd, before, 0777);
-    bool good = fsync (fd) == 0;
+    errno = backup_rights_keep (fd, folder_fd, name, 0777);
+    bool good = errno == 0 && fsync (fd) == 0;
     int error = errno;
     close (fd);
     errno = error;
@@ -259,7 +262,7 @@ static bool s_create (s_export_t *self, int folder_fd, const char *name, dt_byte
     if (!s_create_draft (self, folder_fd, draft, sizeof draft, value, is_link)) {
         return false;
     }
-    bool good = (!file || is_link || s_make_like (folder_fd, draft, &before)) &&
+    bool good = (!file || is_link || s_make_like (folder_fd, draft, name)) &&
                 renameat (folder_fd, draft, folder_fd, name) == 0;
     if (!good) {
         int error = errno;
@@ -341,11 +344,32 @@ static void s_take_directory (s_export_t *self, dt_bytes_t key)
     self->directories++;
 }
 
+// Whether a secret would get into a file that all users can read.
+static bool s_would_expose (s_export_t *self, int folder_fd, const char *name, dt_bytes_t key)
+{
+    struct stat st;
+    if (fstatat (folder_fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG (st.st_mode) ||
+        !(st.st_mode & S_IROTH)) {
+        return false;
+    }
+    dt_buffer_t path = {0};
+    (void) document_own_prefix (&path, self->path);
+    dt_buffer_append (&path, key.data, key.bytes);
+    const bool is_secret = document_secrets_has (&self->secrets, dt_bytes (path.data, path.bytes));
+    dt_buffer_deinit (&path);
+    return is_secret;
+}
+
 static void s_take_value (s_export_t *self, dt_bytes_t key, dt_bytes_t value, bool is_link)
 {
     char *last;
     int fd = dup (self->parent_fd);
     fd = fd < 0 ? -1 : s_enter_parts (self, fd, (char *) self->name.data, false, &last);
+    if (fd >= 0 && s_would_expose (self, fd, last, key)) {
+        close (fd);
+        s_skip (self, key, "it is secret, but all users can read its file; run chmod o-r on that");
+        return;
+    }
     bool good = fd >= 0 && s_create (self, fd, last, value, is_link);
     int error = errno;
     if (fd >= 0) {
@@ -534,7 +558,11 @@ static int dtctl_export (dtctl_t *dtctl)
         dtctl_complain ("cannot export to %s: %s", target, strerror (errno));
         return DTCTL_EXIT_ERROR;
     }
+    dtctl_caller_t caller = dtctl_caller (dtctl);
+    self.secrets.lookup.caller = &caller.base;
+    self.path = path;
     rc = s_run (&self, path);
+    document_secrets_deinit (&self.secrets);
     s_report (&self);
     s_leave (&self);
     if (syncfs (self.root_fd) != 0 && rc == 0) {
@@ -573,6 +601,7 @@ const dtctl_command_t dtctl_command_export = {
     "A name that is not a valid file name is URL-encoded and gets the suffix .dtkey. For example, the\n"
     "key /app/host is written to %2Fapp%2Fhost.dtkey, and import restores the original name.\n"
     "If a key's file name is taken by a directory, pipe or device, the key is skipped with a message.\n"
+    "So is a key that is marked as secret, if its file exists and all users can read it.\n"
     "Topics are skipped with a message too; save their messages with dtctl read -o json.\n"
     "\n"
     "With --format, export is the reverse of apply: it prints the subtree as it was at one moment.\n"

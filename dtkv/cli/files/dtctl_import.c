@@ -373,7 +373,7 @@ static int s_take_options (s_import_t *self)
     }
     int rc = dtctl_connect (dtctl);
     if (rc == 0) {
-        rc = dtctl_take_path (dtctl, dtctl_args_value (&dtctl->args, "to"), true, &self->to);
+        rc = dtctl_take_scope (dtctl, dtctl_args_value (&dtctl->args, "to"), &self->to);
     }
     if (self->file_bytes_max > dtctl->limits.value_bytes_max) {
         self->file_bytes_max = dtctl->limits.value_bytes_max;

@@ -358,8 +358,8 @@ int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *name, bo
     };
     dt_env_t env;
     dtctl_backup_env (&env, action);
-    rc = rc ? rc : dtctl_take_path (ctl, from, true, &self.restore.from);
-    rc = rc ? rc : dtctl_take_path (ctl, to ? to : from, true, &self.restore.to);
+    rc = rc ? rc : dtctl_take_scope (ctl, from, &self.restore.from);
+    rc = rc ? rc : dtctl_take_scope (ctl, to ? to : from, &self.restore.to);
     dtctl_catch_signals ();
     rc = rc ? rc : dtctl_backup_open (ctl, name, is_file, &env, &self.restore.reader);
     rc = rc ? rc : backup_reader_require_key (self.restore.reader);

@@ -150,6 +150,10 @@ static void s_encode_entry (void *out, dt_bytes_t path, const dt_node_t *node)
 static void s_save (dtctl_cache_t *self, dt_bytes_t endpoints, const dt_view_t *view,
                     uint64_t cluster_id)
 {
+    if (!view) {
+        unlink (self->file);
+        return;
+    }
     dt_buffer_t content = {0};
     uint8_t hash[S_HASH_BYTES];
     msgpack_write_uint (&content, DTCTL_CACHE_VERSION);

@@ -32,7 +32,7 @@ void dtctl_cache_init (dtctl_cache_t *self, const dtctl_t *ctl, dt_bytes_t path,
 void dtctl_cache_deinit (dtctl_cache_t *self);
 
 // Save a view, also in the files that this job has for overlapping endpoints of the same cluster.
-// A failure is reported, and removes the outdated file.
+// A failure is reported, and removes the outdated file. A NULL view removes those files.
 void dtctl_cache_save (dtctl_cache_t *self, const dt_view_t *view, uint64_t cluster_id);
 
 // Load the view and say so, or return NULL and say why not. `cluster_id` is 0 if no node answers.

@@ -69,6 +69,12 @@ const char *dtctl_draft_sibling (const dtctl_draft_t *self, const char *suffix, 
     return bytes < PATH_MAX ? NULL : strerror (ENAMETOOLONG);
 }
 
+bool dtctl_draft_is_public (const dtctl_draft_t *self)
+{
+    struct stat status;
+    return stat (self->target, &status) == 0 && (status.st_mode & S_IROTH);
+}
+
 static bool s_has_content (const char *path, const dt_buffer_t *content)
 {
     dt_buffer_t present = {0};

@@ -19,6 +19,9 @@ typedef struct {
 // Find the target, which must be a regular file or a free name in an existing directory.
 const char *dtctl_draft_init (dtctl_draft_t *self, const char *path);
 
+// Whether the target exists, and its mode lets all users read it.
+bool dtctl_draft_is_public (const dtctl_draft_t *self);
+
 // Write the draft, unless the target has this content already. The draft gets the target's owner,
 // mode, ACL and SELinux label, or `mode` less the umask if there is no target yet.
 const char *dtctl_draft_write (dtctl_draft_t *self, const dt_buffer_t *content, mode_t mode);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "dtkv/client/mirror/client_tree.h"
+#include "dtkv/config/config_secrets.h"
 
 // Linux refuses a longer variable, and with the default stack size 2 MiB for all variables and
 // arguments. A restart would find that out only after it has stopped the program.
@@ -204,6 +205,7 @@ bool dtctl_environment_init (dtctl_environment_t *self, dtctl_feed_t *feed,
         dtctl_notice (notice, "--env needs a directory, but the path is a key");
         return false;
     }
+    self->has_secrets = config_secrets_count (root) > 0;
     s_walk_t walk = {.options = options, .feed = feed, .notice = notice};
     dt_buffer_reserve (&walk.variables, 0);
     dt_buffer_printf (&walk.name, "%s", options->prefix);

@@ -12,6 +12,7 @@ typedef struct {
     // letter for its layer, and the key's path.
     char **variables;
     size_t count;       // Of the variables.
+    bool has_secrets;   // A key is marked.
     dt_buffer_t script; // The same as lines that a shell can read.
 } dtctl_environment_t;
 

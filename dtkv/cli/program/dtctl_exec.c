@@ -106,6 +106,9 @@ static bool s_write_file (s_exec_t *self, const dtctl_environment_t *environment
     }
     dtctl_draft_t draft = {0};
     const char *why = dtctl_draft_init (&draft, self->file);
+    if (!why && environment->has_secrets && dtctl_draft_is_public (&draft)) {
+        why = "it would hold a secret, but all users can read it; run chmod o-r on it";
+    }
     why = why ? why : dtctl_draft_write (&draft, &environment->script, 0600);
     why = why ? why : dtctl_feed_check_draft (self->feed, &draft);
     why = why ? why : dtctl_draft_commit (&draft);
@@ -162,7 +165,7 @@ static void s_accept (s_exec_t *self, bool is_running)
     dtctl_environment_deinit (&self->environment);
     self->environment = next;
     dtctl_notice_clear (&self->notice);
-    dtctl_feed_used (self->feed, changed);
+    dtctl_feed_used (self->feed, changed, next.has_secrets);
 }
 
 static bool s_is_ending (const s_exec_t *self)

@@ -15,6 +15,10 @@
 #include "dtkv/cli/program/dtctl_pace.h"
 #include "dtkv/client/coordination/client_thread.h"
 #include "dtkv/client/mirror/client_view.h"
+#include "dtkv/config/config_keys.h"
+#include "dtkv/config/config_secrets.h"
+
+#define S_LEFT_OUT "(this secret is not cached)"
 
 enum {
     S_LOOK_MS = 100,
@@ -48,11 +52,14 @@ struct dtctl_feed {
     dt_view_t *latest;         // The last view from the cluster, which may be waiting for the pace.
     dt_view_t *view;           // The one that the command works with.
     dtctl_document_t document; // Made from that view.
-    config_value_t *merged;    // Made from that document, if there are several layers.
-    bool is_cached;            // The view is from the cache.
-    bool is_refused;           // It would have changed an existing file.
-    bool is_current;           // The view is from the last connection.
-    bool is_saved;             // A view from that connection has been cached.
+    config_value_t *merged; // Made from that document, if there are several layers or a mark above.
+    bool is_below_secret;   // A directory above a layer is marked, as far as is known.
+    size_t saved_secrets;   // How many marks the document had when it was last cached.
+    dtctl_notice_t cache_note;
+    bool is_cached;  // The view is from the cache.
+    bool is_refused; // It would have changed an existing file.
+    bool is_current; // The view is from the last connection.
+    bool is_saved;   // A view from that connection has been cached.
 };
 
 static void s_on_news (void *user, dt_mirror_t *mirror, const dt_view_t *view,
@@ -303,13 +310,36 @@ const config_value_t *dtctl_feed_document (dtctl_feed_t *self, dtctl_notice_t *n
     if (!self->view) {
         return NULL;
     }
-    if (dtctl_document_update (&self->document, self->view, &error) != 0) {
+    config_value_destroy (&self->merged);
+    if (dtctl_document_update (&self->document, self->view, &error) != 0 ||
+        dtctl_layers_merge (&self->layers, self->document.root, &self->merged, &error) != 0) {
         dtctl_notice (notice, "%s%s", error.text, consequence);
         return NULL;
     }
-    config_value_destroy (&self->merged);
-    self->merged = dtctl_layers_merge (&self->layers, self->document.root);
+    // Asking would delay the round during an outage. A cached state has the mark in itself.
+    if (!self->is_cached && self->layers.client && self->status.state == DT_MIRROR_LIVE) {
+        self->is_below_secret = dtctl_feed_secrecy (self, false).is_whole;
+    }
+    if (self->is_below_secret) {
+        self->merged = self->merged ? self->merged : config_value_copy (self->document.root);
+        self->merged->marks |= PROTOCOL_MARK_SECRET;
+    }
     return self->merged ? self->merged : self->document.root;
+}
+
+static bool s_has_left_out (const config_value_t *value)
+{
+    bool found = strcmp (value->text, S_LEFT_OUT) == 0;
+    for (size_t i = 0; !found && i < value->count; i++) {
+        found = s_has_left_out (value->children[i]);
+    }
+    return found;
+}
+
+const char *dtctl_feed_check_secrets (dtctl_feed_t *self)
+{
+    self->is_refused = self->is_cached && s_has_left_out (self->document.root);
+    return self->is_refused ? "it needs a secret that is not cached; wait for the cluster" : NULL;
 }
 
 uint64_t dtctl_feed_changed_ms (const dtctl_feed_t *self)
@@ -341,10 +371,66 @@ int dtctl_feed_exit (const dtctl_feed_t *self)
     return self->is_refused ? DTCTL_EXIT_UNAVAILABLE : DTCTL_EXIT_ERROR;
 }
 
-void dtctl_feed_used (dtctl_feed_t *self, bool changed)
+typedef struct {
+    client_tree_t tree;
+    const char *top; // Where the document goes in the view.
+    dt_buffer_t path;
+} s_builder_t;
+
+static int s_add_key (void *user, const config_key_t *key, const config_value_t *value)
 {
-    if (self->view && self->is_current && (changed || !self->is_saved)) {
-        dtctl_cache_save (&self->cache, self->view, self->cluster_id);
-        self->is_saved = true;
+    s_builder_t *self = user;
+    const dt_node_t node = {.flags = key->is_directory ? DT_NODE_DIRECTORY : 0,
+                            .value = dt_bytes (key->value, key->value_bytes)};
+    (void) value;
+    dt_buffer_clear (&self->path);
+    dt_buffer_printf (&self->path, "%s%s", self->top, *self->top && key->path_bytes ? "." : "");
+    dt_buffer_append (&self->path, key->path, key->path_bytes);
+    return !client_tree_set (&self->tree, dt_bytes (self->path.data, self->path.bytes), &node);
+}
+
+// Make a view that gives this document, as its only layer. NULL if that cannot be.
+static dt_view_t *s_view_of (const dtctl_feed_t *self, const config_value_t *document)
+{
+    s_builder_t builder = {.top = self->layers.count > 1 ? "0" : ""};
+    dt_mirror_status_t status;
+    const bool is_built = config_value_is_container (document) &&
+                          s_add_key (&builder, &(config_key_t){.is_directory = true}, NULL) == 0 &&
+                          config_flatten (document, NULL, s_add_key, &builder) == 0;
+    dt_view_t *view = is_built ? client_view_new (&builder.tree, dt_view_index (self->view),
+                                                  dt_text (""), &status)
+                               : NULL;
+    client_tree_deinit (&builder.tree);
+    dt_buffer_deinit (&builder.path);
+    return view;
+}
+
+void dtctl_feed_used (dtctl_feed_t *self, bool changed, bool needs_secrets)
+{
+    if (!self->view || !self->is_current || !self->cache.folder) {
+        return;
     }
+    const config_value_t *document = self->merged ? self->merged : self->document.root;
+    const size_t secrets = config_secrets_count (document);
+    if (!changed && self->is_saved && secrets == self->saved_secrets) {
+        return;
+    }
+    // The merged document lacks the secrets that a later layer has replaced.
+    const bool is_plain = secrets + config_secrets_count (self->document.root) == 0;
+    dt_view_t *own = NULL;
+    if (!is_plain && !needs_secrets) {
+        config_value_t *masked = config_secrets_mask (document, S_LEFT_OUT);
+        own = s_view_of (self, masked);
+        config_value_destroy (&masked);
+    } else if (!is_plain && dtctl_args_has (&self->ctl->args, "cache-secrets")) {
+        own = s_view_of (self, document);
+    } else if (!is_plain) {
+        dtctl_notice (&self->cache_note,
+                      "note: no state is cached for an outage, because the result needs a secret; "
+                      "give --cache-secrets or --cache none");
+    }
+    dtctl_cache_save (&self->cache, is_plain ? self->view : own, self->cluster_id);
+    dt_view_release (&own);
+    self->is_saved = true;
+    self->saved_secrets = secrets;
 }

@@ -39,6 +39,7 @@ uint64_t dtctl_feed_changed_ms (const dtctl_feed_t *self);
 
 // The last state in which the layers existed, merged; borrowed until the next call of this
 // function. NULL after a denial, or after `notice` has said why, followed by `consequence`.
+// Its root has the mark if a directory above a layer is secret.
 const config_value_t *dtctl_feed_document (dtctl_feed_t *self, dtctl_notice_t *notice,
                                            const char *consequence);
 
@@ -51,11 +52,15 @@ dtctl_secrecy_t dtctl_feed_secrecy (const dtctl_feed_t *self, bool with_past);
 // which could be from a later state. Returns NULL, or why the draft must not be committed.
 const char *dtctl_feed_check_draft (dtctl_feed_t *self, const dtctl_draft_t *draft);
 
+// Check that the document has its secret values. Returns NULL, or why a result that needs them is refused.
+const char *dtctl_feed_check_secrets (dtctl_feed_t *self);
+
 // The exit code for a view that could not be used.
 int dtctl_feed_exit (const dtctl_feed_t *self);
 
 // Say that the view has proved usable. It is cached if it `changed` the command's result, or if it
-// is the first from this connection.
-void dtctl_feed_used (dtctl_feed_t *self, bool changed);
+// is the first from this connection. Secret values are left out. If the result `needs_secrets`, nothing is
+// cached without --cache-secrets.
+void dtctl_feed_used (dtctl_feed_t *self, bool changed, bool needs_secrets);
 
 #endif // DTCTL_FEED_H

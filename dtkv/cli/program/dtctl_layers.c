@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/dt_error.h"
 #include "base/dt_escape.h"
 #include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_caller.h"
@@ -66,9 +67,8 @@ int dtctl_layers_init (dtctl_layers_t *self, dtctl_t *ctl, const char *flag)
         }
         dtctl_layer_t *layer = &self->items[self->count++];
         // An unset shell variable must not add the whole tree.
-        int rc = *text || dtctl_args_value (&ctl->args, flag)[0] == 0
-                     ? s_take_path (ctl, text, &layer->path)
-                     : dtctl_usage (ctl, "--%s: a layer has an empty path", flag);
+        int rc = *text ? s_take_path (ctl, text, &layer->path)
+                       : dtctl_usage (ctl, "--%s has an empty path; the whole tree is .", flag);
         if (rc) {
             return rc;
         }
@@ -244,7 +244,8 @@ dt_view_t *dtctl_layers_view (dtctl_layers_t *self, dt_mirror_status_t *status)
     return view;
 }
 
-config_value_t *dtctl_layers_merge (dtctl_layers_t *self, const config_value_t *document)
+int dtctl_layers_merge (const dtctl_layers_t *self, const config_value_t *document,
+                        config_value_t **merged_p, config_error_t *error)
 {
     config_value_t *merged = NULL;
     dt_buffer_t misfits = {0}, shown = {0};
@@ -265,12 +266,17 @@ config_value_t *dtctl_layers_merge (dtctl_layers_t *self, const config_value_t *
     }
     if (misfits.bytes) {
         dt_escape (&shown, misfits.data + 2, misfits.bytes - 2, "");
-        dtctl_notice (&self->warning, "warning: a layer replaces a typed value with text: %.*s",
-                      (int) shown.bytes, (char *) shown.data);
+        (void) snprintf (error->text, sizeof error->text,
+                         "a layer replaces a boolean with text that is neither true nor false: "
+                         "%.*s; correct the text, or change the type with dtctl put --type text",
+                         (int) (shown.bytes < 800 ? shown.bytes : 800), (char *) shown.data);
+        config_value_destroy (&merged);
     }
+    const int rc = misfits.bytes ? DT_ERR_INVALID : 0;
     dt_buffer_deinit (&misfits);
     dt_buffer_deinit (&shown);
-    return merged;
+    *merged_p = merged;
+    return rc;
 }
 
 // Find the key behind a value of the layer `top`, and append its path there.

@@ -7,7 +7,6 @@
 #define DTCTL_LAYERS_H
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/program/dtctl_notice.h"
 #include "dtkv/client/dt_client_mirror.h"
 #include "dtkv/config/config_value.h"
 
@@ -28,7 +27,6 @@ typedef struct {
     dt_client_t *client; // Borrowed while they are open.
     dt_view_t *view;     // Made of the seen views, or NULL if these may hold half of a write.
     const char *shown;   // The layer that the last status is about.
-    dtctl_notice_t warning;
 } dtctl_layers_t;
 
 // About the key behind a merged value.
@@ -52,8 +50,10 @@ void dtctl_layers_close (dtctl_layers_t *self);
 // to one of several layers, this waits for the cluster, so that the view has only whole writes.
 dt_view_t *dtctl_layers_view (dtctl_layers_t *self, dt_mirror_status_t *status);
 
-// Merge the layers in the document of such a view. Returns a new document, or NULL for a single layer.
-config_value_t *dtctl_layers_merge (dtctl_layers_t *self, const config_value_t *document);
+// Merge the layers in the document of such a view. *merged_p is a new document, or NULL for a single layer.
+// DT_ERR_INVALID: see `error`.
+int dtctl_layers_merge (const dtctl_layers_t *self, const config_value_t *document,
+                        config_value_t **merged_p, config_error_t *error);
 
 // Set `path` to the full path of the key behind a value that was merged from this view and its document.
 dtctl_origin_t dtctl_layers_origin (const dtctl_layers_t *self, const dt_view_t *view,

@@ -6,8 +6,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <jansson.h>
+#include <inttypes.h>
 #include <poll.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -22,6 +23,7 @@
 #include "dtkv/cli/program/dtctl_notice.h"
 #include "dtkv/cli/program/dtctl_preview.h"
 #include "dtkv/cli/run/dtctl_child.h"
+#include "dtkv/config/config_secrets.h"
 
 #define S_UNCHANGED "; no file was changed"
 
@@ -42,8 +44,6 @@ typedef struct {
     dt_buffer_t text;          // What it was parsed from.
     dt_buffer_t seen;          // What the template's file held at the last look.
     dtctl_notice_t notice;     // About the template's file.
-    dtctl_notice_t warning;    // About the output.
-    dtctl_notice_t doubt;      // About a tag.
     dtctl_draft_t draft;
 } s_file_t;
 
@@ -52,16 +52,16 @@ typedef struct {
     s_file_t *files;
     size_t count;          // Of the files. The arguments after them are the reload command.
     mode_t mode;           // --mode
+    bool has_mode;         // It was given.
     uint64_t command_ms;   // --command-timeout
     char marker[PATH_MAX]; // Empty if there is no reload command.
     dtctl_feed_t *feed;
     dtctl_notice_t notice;
-    bool has_asked; // `secrecy` is set. Asking in each round would delay it during an outage.
-    dtctl_secrecy_t secrecy; // Without the past.
-    bool owes_reload;        // Files have changed since the last reload that succeeded.
-    bool is_reload_due;      // A failed reload waits for its retry, or for files to change again.
-    bool is_partial;         // Only some files of the last round could be replaced.
-    bool is_stopped;         // A signal came while a command ran.
+    bool needs_secrets; // A file of the last round depends on a secret.
+    bool owes_reload;   // Files have changed since the last reload that succeeded.
+    bool is_reload_due; // A failed reload waits for its retry, or for files to change again.
+    bool is_partial;    // Only some files of the last round could be replaced.
+    bool is_stopped;    // A signal came while a command ran.
 } s_render_t;
 
 // `why` is NULL after a success. Returns whether it is.
@@ -82,6 +82,7 @@ static bool s_parse (s_file_t *self, const char *consequence)
         dtctl_notice (&self->notice, "%s%s", error.text, consequence);
         return false;
     }
+    config_template_aim (parsed, self->path);
     config_template_destroy (&self->template.parsed);
     self->template = (dtctl_template_t){.file = self->source, .parsed = parsed};
     dt_buffer_clear (&self->text);
@@ -154,66 +155,44 @@ static bool s_check (s_render_t *self)
     return !command || s_run (self, &args, 0, "check", "no file was changed");
 }
 
-// The parser's message is left out, because it quotes the output.
-static void s_check_json (s_file_t *self, const dt_buffer_t *content)
-{
-    const char *ending = strrchr (self->path, '.');
-    if (!ending || strcmp (ending, ".json") != 0) {
-        return;
-    }
-    json_error_t error;
-    json_t *json = json_loadb (content->data ? (const char *) content->data : "", content->bytes,
-                               JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &error);
-    if (!json) {
-        dtctl_notice (&self->warning,
-                      "warning: line %d of %s is not valid JSON; in %s, write values as "
-                      "{{ NAME | tojson }}",
-                      error.line, self->path, self->source);
-    }
-    json_decref (json);
-}
-
 static bool s_fill (s_render_t *self, s_file_t *file, const config_value_t *document,
                     dt_buffer_t *content)
 {
     config_error_t error;
     dt_buffer_clear (content);
     if (dtctl_template_fill (&file->template, document, content, &error) != 0) {
-        // An error shows values unless the document has the mark, and that may be above the layers.
-        if (config_template_has_expressions (file->template.parsed) &&
-            dtctl_feed_secrecy (self->feed, false).is_whole) {
-            config_value_t *marked = config_value_copy (document);
-            marked->marks |= PROTOCOL_MARK_SECRET;
-            (void) snprintf (error.text, sizeof error.text, "%.400s failed", file->source);
-            (void) dtctl_template_fill (&file->template, marked, content, &error);
-            config_value_destroy (&marked);
-        }
         dtctl_notice (&self->notice, "%s" S_UNCHANGED, error.text);
         return false;
     }
-    if (*error.text) {
-        dtctl_notice (&file->doubt, "warning: %s", error.text);
-    }
-    s_check_json (file, content);
     return true;
 }
 
-static bool s_has_secret (const config_value_t *value)
+// An expression can turn a secret into anything, so the template is filled again with other secrets.
+static bool s_needs_secrets (s_file_t *file, const config_value_t *masked,
+                             const dt_buffer_t *content)
 {
-    bool found = value->marks & PROTOCOL_MARK_SECRET;
-    for (size_t i = 0; !found && i < value->count; i++) {
-        found = s_has_secret (value->children[i]);
-    }
-    return found;
+    config_error_t error;
+    dt_buffer_t other = {0};
+    const bool needs =
+        masked && (dtctl_template_fill (&file->template, masked, &other, &error) != 0 ||
+                   !dtctl_draft_equals (&other, content));
+    dt_buffer_deinit (&other);
+    return needs;
 }
 
-static bool s_is_public (s_render_t *self, const config_value_t *document)
+// Returns NULL, or why the file must not be written.
+static const char *s_draft (s_render_t *self, dtctl_draft_t *draft, const dt_buffer_t *content,
+                            bool is_secret)
 {
-    if (!self->has_asked) {
-        self->secrecy = dtctl_feed_secrecy (self->feed, false);
-        self->has_asked = true;
+    const char *why = is_secret ? dtctl_feed_check_secrets (self->feed) : NULL;
+    if (is_secret && dtctl_draft_is_public (draft) && !(self->has_mode && (self->mode & S_IROTH))) {
+        why = "it would hold a secret, but all users can read it; run chmod o-r on it, or give "
+              "--mode 644 to allow that";
     }
-    return !self->secrecy.is_whole && !s_has_secret (document);
+    why =
+        why ? why
+            : dtctl_draft_write (draft, content, is_secret && !self->has_mode ? 0600 : self->mode);
+    return why ? why : dtctl_feed_check_draft (self->feed, draft);
 }
 
 static bool s_draft_all (s_render_t *self, bool *changed)
@@ -221,18 +200,25 @@ static bool s_draft_all (s_render_t *self, bool *changed)
     const config_value_t *document = dtctl_feed_document (self->feed, &self->notice, S_UNCHANGED);
     dt_buffer_t content = {0};
     bool done = document != NULL;
-    const bool is_public = done && s_is_public (self, document);
+    char mask[24]; // No secret equals it, so the output differs wherever it has one.
+    (void) snprintf (mask, sizeof mask, "secret-%08" PRIx32, randombytes_random ());
+    config_value_t *masked =
+        done && config_secrets_count (document) > 0 ? config_secrets_mask (document, mask) : NULL;
+    self->needs_secrets = false;
     for (size_t i = 0; done && i < self->count; i++) {
         s_file_t *file = &self->files[i];
         done = s_fill (self, file, document, &content) &&
-               s_wrote (self, file->path, dtctl_draft_init (&file->draft, file->path)) &&
-               s_wrote (self, file->path, dtctl_draft_write (&file->draft, &content, self->mode)) &&
-               s_wrote (self, file->path, dtctl_feed_check_draft (self->feed, &file->draft));
+               s_wrote (self, file->path, dtctl_draft_init (&file->draft, file->path));
+        const bool is_secret = done && s_needs_secrets (file, masked, &content);
+        done =
+            done && s_wrote (self, file->path, s_draft (self, &file->draft, &content, is_secret));
         if (done) {
-            dtctl_draft_label (&file->draft, &content, is_public);
+            dtctl_draft_label (&file->draft, &content, !masked);
         }
+        self->needs_secrets |= is_secret;
         *changed |= *file->draft.temporary != 0;
     }
+    config_value_destroy (&masked);
     dt_buffer_deinit (&content);
     return done;
 }
@@ -259,7 +245,8 @@ static bool s_preview_file (s_render_t *self, s_file_t *file, dtctl_preview_t pr
         const dtctl_label_t label = dtctl_draft_target_label (&file->draft, &before);
         dtctl_secrecy_t *secrecy = &preview.secrecy;
         secrecy->is_past_lost &= exists && label != DTCTL_LABEL_PUBLIC;
-        secrecy->has_removed |= label == DTCTL_LABEL_SECRET && s_is_public (self, preview.document);
+        secrecy->has_removed |=
+            label == DTCTL_LABEL_SECRET && config_secrets_count (preview.document) == 0;
         if (dtctl_preview (&preview, &diff) && (secrecy->is_past_lost || secrecy->has_removed)) {
             dtctl_complain ("%s may hold an earlier secret; --reveal shows the masked lines",
                             file->path);
@@ -337,7 +324,7 @@ static bool s_update_files (s_render_t *self)
         self->owes_reload |= *self->marker && access (self->marker, F_OK) == 0;
         self->is_reload_due |= changed;
         dtctl_notice_clear (&self->notice);
-        dtctl_feed_used (self->feed, changed);
+        dtctl_feed_used (self->feed, changed, self->needs_secrets);
     }
     return done;
 }
@@ -435,7 +422,12 @@ static int s_take_options (s_render_t *self)
     const char *mode = dtctl_args_value (args, "mode");
     const char *limit = dtctl_args_value (args, "command-timeout");
     unsigned long bits = mode ? strtoul (mode, NULL, 8) : 0666;
+    const char *check = dtctl_args_value (args, "check");
     self->mode = (mode_t) bits;
+    self->has_mode = mode != NULL;
+    if (check && !*check) {
+        return dtctl_usage (self->ctl, "--check is empty; give a command, or leave the flag out");
+    }
     if (mode && (!*mode || mode[strspn (mode, "01234567")] || bits > 0777)) {
         return dtctl_usage (self->ctl, "--mode %s: give an octal mode such as 600", mode);
     }
@@ -510,7 +502,7 @@ static const dtctl_flag_t s_render_flags[] = {
     {"dry-run", 'n', NULL, "show how the files would change; write and run nothing", false},
     DTCTL_FLAG_REVEAL,
     {"check", 0, "COMMAND", "shell command that must accept the new files, given as $1, $2 ...", false},
-    {"mode", 0, "OCTAL", "mode of files that do not exist yet, less the umask (default: 666)", false},
+    {"mode", 0, "OCTAL", "mode of files that do not exist yet, less the umask (default: 666; with a secret: 600)", false},
     {"command-timeout", 0, "DURATION", "kill a check or reload after this time (default: 1m)", false},
     DTCTL_FLAGS_FEED,
     {0},
@@ -521,6 +513,8 @@ const dtctl_command_t dtctl_command_render = {
     "Fills Mustache templates, such as `port = {{db.port}}`, from one consistent state. Each file is\n"
     "replaced atomically, only if it changes, and keeps its owner and mode. COMMAND then runs once, to\n"
     "reload your program. If a template or --check fails, no file is changed.\n"
+    "A JSON file must come out as JSON. A secret goes into no file that all users can read, unless\n"
+    "--mode allows that.\n"
     "\n"
     "A tag may hold a jq expression, such as `{{ hosts | join(\",\") }}` or `{{ password | tojson }}`, and\n"
     "a TEMPLATE named *.jq is a jq program. With several --from, later ones win.\n"

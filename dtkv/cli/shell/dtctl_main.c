@@ -108,6 +108,11 @@ static int s_take_guards (dtctl_t *self)
 {
     const char *text = dtctl_args_value (&self->args, "guard");
     dtctl_fail_set_context (self->command, text);
+    for (const char *each = NULL; (each = dtctl_args_next (&self->args, "guard", each));) {
+        if (!*each) {
+            return dtctl_usage (self, "--guard is empty; give LOCK=TOKEN, or leave the flag out");
+        }
+    }
     while (text && *text) {
         dt_guard_t guard;
         if (self->guard_count == DTCTL_GUARDS_MAX) {
@@ -314,6 +319,12 @@ static int s_parse (dtctl_t *self, int count, char **arguments)
         return rc;
     }
     if (dtctl_args_parse (&self->args, count, arguments, &problem) != 0) {
+        static const char all[] = "unknown flag --all";
+        if (self->command && dtctl_is (self, "snapshot") && problem.bytes > strlen (all) &&
+            memcmp (problem.data, all, strlen (all)) == 0) {
+            problem.bytes = strlen (all);
+            dt_buffer_printf (&problem, "; to back up all groups, run dtctl backup save DIR");
+        }
         rc = self->command ? dtctl_guess_check_prefix (self, arguments[count - 1]) : 0;
         rc = rc ? rc : dtctl_usage (self, "%.*s", (int) problem.bytes, (char *) problem.data);
     } else if (!self->command && !dtctl_args_has (&self->args, "help")) {

@@ -19,9 +19,12 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/shell/dtctl_completion.h"
+#include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_words.h"
+#include "dtkv/service/tree/document_secrets.h"
 
 enum {
     S_HISTORY_LINES = 1000,
@@ -156,6 +159,65 @@ static char *s_history_file (void)
     return (char *) dt_buffer_detach (&path, &bytes);
 }
 
+// Whether a word is a secret key, or has one among its own words, as a statement of txn does.
+static bool s_names_secret (document_secrets_t *secrets, const char *word, size_t bytes)
+{
+    bool found = false;
+    for (const char *at = word, *end = word + bytes; !found && at < end;) {
+        const char *blank = memchr (at, ' ', (size_t) (end - at)), *path = at;
+        size_t length = (size_t) ((blank ? blank : end) - at);
+        at += length + 1;
+        dtctl_path_trim (&path, &length);
+        found = length > 0 && document_secrets_has (secrets, dt_bytes (path, length));
+    }
+    return found || (memchr (word, ' ', bytes) && document_secrets_has (secrets, dt_bytes (word, bytes)));
+}
+
+// Whether a line may hold a secret: it has --secret, a URL with a password or a private key, or it writes a
+// key that is marked. A mistyped line counts too, so any of its words may be the key.
+static bool s_may_hold_secret (document_secrets_t *secrets, const char *text)
+{
+    static const char *const readers[] = {"get", "ls", "secret", "rm", "log", "diff", "watch",
+                                          "mv",  "export", "revert", "versions", "mkdir"};
+    const char *scheme = strstr (text, "://");
+    bool may = strstr (text, " --secr") || strstr (text, "PRIVATE KEY") ||
+               (scheme && strchr (scheme, '@'));
+    dt_buffer_t buffer = {0};
+    dtctl_words_t words;
+    dtctl_word_t word;
+    bool is_read = false;
+    dtctl_words_init (&words, text, strlen (text), &buffer);
+    for (size_t i = 0; !may && !is_read && dtctl_words_next (&words, &word); i++) {
+        for (size_t j = 0; i == 0 && j < sizeof readers / sizeof *readers; j++) {
+            is_read |= dtctl_words_is (&words, &word, readers[j]);
+        }
+        may = i > 0 && word.bytes > 0 &&
+              s_names_secret (secrets, (const char *) buffer.data + word.at, word.bytes);
+    }
+    dt_buffer_deinit (&buffer);
+    return may;
+}
+
+// Take the lines that may hold a secret out of the history, beginning at a position.
+static void s_purge_history (dtctl_t *self, int first)
+{
+    dtctl_caller_t caller = dtctl_caller (self);
+    document_secrets_t secrets = {.lookup.caller = &caller.base};
+    dt_buffer_t kept = {0};
+    for (int i = 0; i < history_length; i++) {
+        const HIST_ENTRY *entry = history_get (history_base + i);
+        if (entry && (i < first || !s_may_hold_secret (&secrets, entry->line))) {
+            dt_buffer_append (&kept, entry->line, strlen (entry->line) + 1);
+        }
+    }
+    clear_history ();
+    for (size_t at = 0; at < kept.bytes; at += strlen ((char *) kept.data + at) + 1) {
+        add_history ((char *) kept.data + at);
+    }
+    dt_buffer_deinit (&kept);
+    document_secrets_deinit (&secrets);
+}
+
 static volatile sig_atomic_t s_interrupted;
 
 // libedit reads on after the first signal that interrupts it, so more have to follow.
@@ -214,7 +276,13 @@ static int s_talk (dtctl_t *self)
         if (*line && *line != ' ') {
             add_history (line); // as in shells, a blank before it keeps a line out
         }
+        if (file && *line) {
+            s_purge_history (self, history_length - 1); // The line may remove its key.
+        }
         s_run_line (self, line, strlen (line), &end);
+        if (file && strstr (line, "secret")) {
+            s_purge_history (self, 0); // A new mark covers earlier values too.
+        }
         free (line);
         if (dtctl_interrupted ()) {
             fputc ('\n', stderr); // behind the terminal's ^C
@@ -278,8 +346,8 @@ const dtctl_command_t dtctl_command_shell = {
     "\n"
     "On a terminal you get line editing, history, and Tab completion of commands and keys. The history\n"
     "is saved in ~/.dtctl_history, or in the file named by DTCTL_HISTORY. Lines that begin with a\n"
-    "space are not saved. When it reads a file or a pipe, the shell stops at the first line that\n"
-    "fails, and exits with that line's exit code.\n"
+    "space are not saved, nor are those that write a key that is marked as secret. When it reads a\n"
+    "file or a pipe, the shell stops at the first line that fails, and exits with its exit code.\n"
     "\n"
     "  dtctl shell\n"
     "  dtctl shell -o json < commands.txt\n",
