@@ -12,6 +12,6 @@ dt_library (dt_reconciler_rules
 
 dt_library (dt_reconciler
     SOURCES cluster_actor.c cluster_actor_answer.c cluster_actor_copy.c cluster_actor_found.c cluster_actor_greet.c
-            cluster_actor_addresses.c cluster_actor_leave.c cluster_actor_veto.c cluster_actor_revive.c cluster_actor_rules.c cluster_actor_scan.c
+            cluster_actor_addresses.c cluster_actor_leave.c cluster_actor_veto.c cluster_actor_relay.c cluster_actor_revive.c cluster_actor_rules.c cluster_actor_scan.c
             reconciler.c reconciler_answer.c reconciler_polls.c reconciler_rules.c reconciler_store.c
     LINK dt_reconciler_rules dt_reconciler_plans dt_dtkv)

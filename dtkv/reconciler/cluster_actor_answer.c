@@ -58,10 +58,12 @@ static void s_on_forward (cluster_actor_t *self, const raft_call_asked_t *asked,
         return;
     }
     // A founder that has lost its disk may lead another cluster at the same address moments later.
-    if (self->reconciler && forward.created_ms == self->copy.created_ms) {
-        reconciler_answer (self->reconciler, &forward, asked, reply);
-    } else {
+    if (!self->reconciler || forward.created_ms != self->copy.created_ms ||
+        (forward.operation == PROTOCOL_RELAY &&
+         !cluster_actor_relay (self, forward.body, asked->deadline_ns, reply))) {
         reply->code = DT_ERR_NOT_LEADER;
+    } else if (forward.operation != PROTOCOL_RELAY) {
+        reconciler_answer (self->reconciler, &forward, asked, reply);
     }
 }
 
@@ -234,7 +236,9 @@ void cluster_actor_on_client (void *argument, const raft_call_asked_t *asked,
         cluster_actor_on_rebuild (self, asked, reply);
     } else if (asked->operation == PROTOCOL_GROUP_REVIVE) {
         cluster_actor_on_revive (self, asked, reply);
-    } else {
+    } else if (asked->operation != PROTOCOL_RELAY ||
+               !cluster_actor_relay (self, (msgpack_slice_t){asked->body, asked->bytes},
+                                     asked->deadline_ns - REPLY_NS, reply)) {
         int rc = s_forward (self, asked, reply);
         if (rc == DT_ERR_NOT_LEADER) {
             s_refuse_without_reconciler (self, reply);

@@ -132,6 +132,12 @@ int cluster_actor_remove_replica (cluster_actor_t *self, uint32_t group_id);
 // Wait until the file of the copy has been read. Errors as in fiber.h.
 int cluster_actor_await_load (cluster_actor_t *self, int64_t deadline_ns);
 
+// cluster_actor_relay.c
+// Send the request in the body of `relay` to its group's leader. False: the group is not on this node, so
+// the reconciler must do that, because only it has links to all nodes.
+bool cluster_actor_relay (cluster_actor_t *self, msgpack_slice_t body, int64_t deadline_ns,
+                          raft_call_reply_t *reply);
+
 // cluster_actor_addresses.c
 peer_book_t *cluster_actor_new_book (const cluster_actor_t *self,
                                      const cluster_actor_options_t *options);

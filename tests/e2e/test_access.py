@@ -4,10 +4,13 @@
 from __future__ import annotations
 
 import os
+import shlex
+import shutil
+from unittest import mock
 
 import lib
 from lib import check, check_equal
-from helpers.access import DENIED, Guarded
+from helpers.access import DENIED, Guarded, add_group_to_joiner, start_joiner
 
 
 def test_one_command_makes_an_administrator_also_when_the_key_was_lost(
@@ -26,21 +29,64 @@ def test_one_command_makes_an_administrator_also_when_the_key_was_lost(
     )
 
 
-def test_init_says_when_it_makes_an_existing_key_an_administrators_key(
-    workspace: lib.Workspace,
-) -> None:
+def test_init_promotes_only_a_key_that_it_was_given_or_has_made(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
-    alice = guarded.add("alice")
-    guarded.admin("access", "rm", "alice")
+    alice = guarded.add("alice", "read a")
+    bob = guarded.add("bob")
+    guarded.admin("access", "rm", "bob")
+    own = os.path.join(guarded.home, ".config/dongting/key")
+    new = os.path.join(workspace.path, "new.key")
+    guarded.init()  # Its key is the administrator's already.
+    rules = guarded.admin("access", "show").text
+    os.rename(own, own + ".admin")
+    shutil.copy(bob, own)
+    init = ("access", "init", "--cluster", guarded.cluster_key)
+    for arguments in (
+        init,
+        (*init, "--open"),
+        (*init, new, "--name", "alice"),
+        (*init, new, "--name", "anyone"),
+    ):
+        guarded.ask_locally(1, *arguments, code=4)
+    with mock.patch.dict(os.environ, DTCTL_KEY=bob):
+        guarded.ask_locally(1, *init, code=4)
+    check_equal(guarded.ask(own + ".admin", "access", "show").text, rules)
     guarded.ask(alice, "put", "a", "1", code=DENIED)
-    ran = guarded.init(alice)
-    check(f"note: {alice} already existed" in ran.err, ran.err)
-    check("the key in that file is now an administrator's key" in ran.err, ran.err)
-    check("already existed" not in ran.text, ran.text)
-    guarded.ask(alice, "access", "grant", "anyone", "read", "a")
-    for arguments in ([os.path.join(workspace.path, "new.key")], [alice, "--force"]):
-        said = guarded.init(*arguments).err
-        check("already existed" not in said, said)
+    guarded.init(bob)
+    guarded.ask(bob, "access", "grant", "anyone", "read", "a")
+
+
+def test_a_revoke_that_leaves_the_access_fails(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    guarded.admin("access", "grant", "--role", "reader", "read", "app")
+    for number, (grants, revoked, left) in enumerate(
+        (
+            (["all app"], "read app.billing", "all app"),
+            (["watch app", "read app"], "read app", "watch app"),
+            (["read app.billing"], "read app", "read app.billing"),
+            (["read app"], "all app", "read app"),
+            (["role reader", "read app"], "read app", "role reader: read app"),
+            (["role reader", "all ."], "role reader", "all ."),
+            (["admin ."], "operate", "admin ."),
+            (["admin ."], "backup", "admin ."),
+            (["read .", "backup"], "backup", None),
+            (["watch app", "read app"], "watch app", None),
+            (["read app", "read apple", "write app"], "read app", None),
+        )
+    ):
+        name = f"p{number}"
+        guarded.add(name, *grants)
+        revoke = ("access", "revoke", name, *revoked.split())
+        ran = guarded.admin(*revoke, code=4 if left else 0)
+        check(revoked not in guarded.admin("get", f"@access.who.{name}").lines, "the rule is gone")
+        check(not left or f"{left}\n" in ran.err, ran.err)
+        guarded.admin(*revoke, "--keep-others")
+    key = guarded.add("alice", "all app")
+    check("alice: key" in guarded.admin("access", "revoke", "p0", "key", key, code=4).err, "hers")
+    guarded.admin("access", "grant", "anyone", "read", "app.public")
+    for command in (("revoke", "alice", "key", key), ("rm", "alice")):
+        said = guarded.admin("access", *command, code=4).err
+        check("anyone: read app.public" in said, said)
 
 
 def test_init_over_tcp_names_the_admin_socket(workspace: lib.Workspace) -> None:
@@ -93,16 +139,25 @@ def test_the_first_administrator_comes_by_any_admin_socket(workspace: lib.Worksp
             leader = int(ask_locally(1, "status", "-o", "json").record().get("leader") or 0)
         return next(number for number in cluster.nodes if number != leader)
 
-    chosen = follower()
-    ran = ask_locally(chosen, "access", "init", "--cluster", key)
-    check(f"node {chosen} leads now" in ran.err, ran.err)
-    lib.run([ctl, "--endpoint", cluster.endpoints, "put", "a", "1"], env=environment)
-    # With rules in force an unknown key can move nothing: it says where to go.
-    os.remove(os.path.join(home, ".config/dongting/key"))
-    ran = ask_locally(follower(), "--timeout", "2s", "access", "init", "--cluster", key, code=6)
-    check(
-        f"node {chosen} leads: do it on its machine, {cluster.service[chosen]}" in ran.err, ran.err
-    )
+    ask_locally(follower(), "access", "init", "--cluster", key)
+    put = [ctl, "--endpoint", cluster.endpoints, "put", "a", "1"]
+    lib.run(put, env=environment)
+    lost = os.path.join(workspace.path, "lost.key")
+    os.rename(os.path.join(home, ".config/dongting/key"), lost)
+    ran = ask_locally(follower(), "access", "init", "--cluster", key)
+    (revoke,) = (line for line in ran.err.splitlines() if "access revoke admin key" in line)
+    lib.run([ctl, *shlex.split(revoke)[2:]], env=environment)
+    lib.run([*put, "--key", lost], env=environment, code=DENIED)
+    lib.run(put, env=environment)
+
+
+def test_init_works_at_a_node_outside_the_first_group(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=1)
+    start_joiner(guarded, "none")
+    add_group_to_joiner(guarded)
+    new = os.path.join(workspace.path, "new.key")
+    guarded.ask_locally(2, "access", "init", new, "--cluster", guarded.cluster_key)
+    guarded.ask(new, "access", "add", "alice", node=1)
 
 
 def test_what_is_refused_says_what_is_missing(workspace: lib.Workspace) -> None:
@@ -232,7 +287,7 @@ def test_who_takes_a_right_from_himself_hears_that_it_is_done(workspace: lib.Wor
     ran = guarded.admin("access", "revoke", "admin", "admin", ".")
     check("it is done" in ran.err, ran.err)
     check("public" not in guarded.admin("access", "show").text, "his own are left")
-    guarded.init()
+    guarded.init(os.path.join(guarded.home, ".config/dongting/key"))
     check("public" in guarded.admin("access", "show").text, "all")
 
 

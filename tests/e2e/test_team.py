@@ -135,7 +135,7 @@ def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None
         (("shop", guarded.cluster_key), 2, "is the cluster key"),
         (("shop", key, "--dir=app"), 4, "the directory of the team old"),
         (("shop", key, "--dir=app.old"), 4, "the directory of the team old"),
-        (("shop", key, "--dir=app.old.x", "-n"), 0, "the team old can read"),
+        (("shop", key, "--dir=app.old.x"), 4, "the team old could read"),
         (("old", "--dir=app.new", "-n"), 0, "also keeps its directory app.old"),
         (("shop", key, "--key", clerk), DENIED, "admin on teams.shop"),
     ):

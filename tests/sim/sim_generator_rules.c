@@ -52,6 +52,9 @@
 // Only nodes may send this one.
 #define RULE_REPLICA_REVIVE    UNSERVED, 1, "[ 0..3 1 1 0 0 0 [ ] ]"
 
+// Only the admin socket takes this one.
+#define RULE_RELAY             UNSERVED, 0, "[ 0 5 value ]"
+
 // These must fit the state of the whole cluster (sim_plans_operator.c, sim_plans_hand.c, sim_all_*.c).
 #define RULE_GROUP_ADD         OPERATOR, 0, ""
 #define RULE_GROUP_REMOVE      OPERATOR, 0, ""

@@ -178,8 +178,8 @@ bool net_knows_rules (net_t *self, const net_client_t *client, const protocol_re
         return true;
     }
     net_refuse (self, client, request->id, DT_ERR_NOT_READY,
-                is_closed ? "this node waits for its cluster's access rules (initial-admin); try "
-                            "again soon, or use its admin socket"
+                is_closed ? "this encrypted cluster has no access rules yet, so it serves only its "
+                            "admin socket; on a node's machine, run dtctl access init FILE"
                           : "this node has not yet learned from its cluster whether there are "
                             "access rules; try again soon, or use its admin socket");
     return false;
@@ -199,6 +199,10 @@ bool net_may (net_t *self, const net_client_t *client, const protocol_request_t 
                     why.bytes ? (const char *) why.data : NULL);
     }
     dt_buffer_clear (&why);
+    if (rc == 0 && request->operation == PROTOCOL_RELAY && client->who != ZAP_ADMINISTRATOR) {
+        rc = DT_ERR_DENIED;
+        net_refuse (self, client, request->id, rc, "only the admin socket takes `relay`");
+    }
     if (rc == 0 && protocol_explain_body (&why, request->operation, request->body, self->strict)) {
         rc = DT_ERR_MALFORMED;
         net_refuse (self, client, request->id, rc, (const char *) why.data);

@@ -145,7 +145,9 @@ typedef enum {
        PORT, "[ duration-ms, waits ?, moves ? ]; duration-ms at most 5000, or 60000 with moves; waits and moves 0 or 1", \
        .labels = "duration-ms,waits,moves") \
     X (GROUP_REVIVE,      189, group_revive,      NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       PORT, "[ group, dry-run ?, source ?, last-index ? ]", .labels = "group,dry run,from node,last index")
+       PORT, "[ group, dry-run ?, source ?, last-index ? ]", .labels = "group,dry run,from node,last index") \
+    X (RELAY,             199, relay,             NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       PORT, "[ group, operation, bytes ]; the operation must be get, remove or compare_and_set", .labels = "group,operation")
 
 // A group, whatever its state machine.
 #define PROTOCOL_GROUP_TABLE(X) \

@@ -15,6 +15,8 @@
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/service/access/access_grants.h"
+#include "dtkv/service/access/access_init.h"
+#include "dtkv/service/access/access_revoke.h"
 #include "dtkv/service/access/access_rule.h"
 #include "dtkv/service/access/access_team.h"
 #include "transport/protocol/protocol_operation.h"
@@ -141,131 +143,79 @@ int dtctl_key_line (const char *from, char *line, size_t bytes)
 
 // --- the first administrator ---------------------------------------------------------------------
 
-// Are there rules in force, or a directory of this name that somebody else made?
-static int s_look (dtctl_t *self, bool *is_there, bool *in_force)
-{
-    access_rule_t rules = access_rule (DTCTL_CALLER (self), DTKV_ACCESS_PATH, dt_text (""));
-    rules.caller->action = "access init";
-    *is_there = access_rule_read (&rules) && rules.exists;
-    *in_force = *is_there && rules.writer == DTKV_ACCESS_LOCAL;
-    if (rules.rc == DTCTL_EXIT_DENIED) {
-        dtctl_admin_socket_advise ();
-    }
-    return access_rule_end (&rules);
-}
-
-typedef int (s_request_fn) (dt_client_t *client, dt_bytes_t path, const dt_call_options_t *options,
-                            dt_result_t **result_p);
-
-static int s_write (dtctl_t *self, const char *action, s_request_fn *request, const char *path,
-                    uint32_t flags)
-{
-    dt_result_t *result;
-    const dt_call_options_t options = dtctl_call_options (self, flags);
-    const int code = request (self->client, dt_text (path), &options, &result);
-    const int rc =
-        dt_code_is_success (code) ? 0 : dtctl_fail (action, dt_text (path), code, result);
-    dt_result_free (&result);
-    return rc;
-}
-
-static int s_clear (dtctl_t *self)
-{
-    return s_write (self, "access init", dt_client_remove, DTKV_ACCESS_PATH,
-                    DT_RECURSIVE | DT_ABSENT_OK);
-}
-
-// Make the directory, and see that it counts: only the local administrator's does.
-static int s_begin (dtctl_t *self)
-{
-    bool is_there, in_force;
-    int rc = s_look (self, &is_there, &in_force);
-    if (rc != 0 || in_force) {
-        return rc;
-    }
-    rc = is_there ? s_clear (self) : 0;
-    rc = rc ? rc : s_write (self, "access init", dt_client_mkdir, DTKV_ACCESS_PATH, 0);
-    rc = rc ? rc : s_look (self, &is_there, &in_force);
-    if (rc == 0 && !in_force) {
-        (void) s_clear (self);
-        dtctl_admin_socket_advise ();
-        return DTCTL_EXIT_DENIED;
-    }
-    return rc;
-}
-
-// The key's file, *path for the caller to free: that which is there, or a new one. Whoever names one to
-// all commands means it here, too, or they would be refused from now on.
-// *reused is set to whether the key in an existing file is used.
+// Find or make the key's file. *path is for the caller to free. Whoever names a file to all commands
+// means it here, too, or they would be refused from now on.
+// *is_found is set to whether the key is in a file that exists, and that this command was not given.
 static int s_own_key (dtctl_t *self, const char *file, char *line, size_t bytes, char **path,
-                      bool *reused)
+                      bool *is_found)
 {
     const char *named = dtctl_args_value (&self->args, "key");
-    file = file || !named || strcmp (named, "none") == 0 ? file : named;
-    *path = file ? dt_strdup (file) : dtctl_key_file_own ();
+    named = file || !named || strcmp (named, "none") == 0 ? file : named;
+    *path = named ? dt_strdup (named) : dtctl_key_file_own ();
     if (!*path) {
         return dtctl_usage (
             self, "access init: there is no home directory for the default key file; give a FILE");
     }
-    *reused = access (*path, F_OK) == 0 && !dtctl_args_has (&self->args, "force");
-    int rc = *reused ? 0 : dtctl_key_make (self, *path);
+    const bool reuses = access (*path, F_OK) == 0 && !dtctl_args_has (&self->args, "force");
+    const char *variable = getenv ("DTCTL_KEY"); // The flag --key has its value by default.
+    *is_found = reuses && !file && (!named || (variable && strstr (variable, named)));
+    int rc = reuses ? 0 : dtctl_key_make (self, *path);
     return rc ? rc : s_key_line_of_file (*path, line, bytes);
 }
 
-static int s_show (dtctl_t *self, const char *name, bool is_role);
-static void s_note_older_keys (dtctl_t *self, const char *new_line);
+// How the commands that revoke older keys reach the cluster.
+typedef struct {
+    const char *endpoint; // NULL: the rules cannot be read here.
+    const char *key_file; // NULL at an admin socket.
+} s_way_t;
+
+static void s_note_older_keys (dtctl_t *self, const char *new_line, s_way_t way);
 
 static int s_init (dtctl_t *self, const char *file)
 {
     char line[PATH_BYTES];
     char *key = NULL;
-    bool reused = false;
+    bool is_found = false;
+    dt_group_node_t leader = {0};
     const char *name = dtctl_args_value (&self->args, "name");
-    name = name ? name : "admin";
-    int rc = dtctl_check_principal (self, name);
-    rc = rc ? rc : s_own_key (self, file, line, sizeof line, &key, &reused);
+    access_init_t init = {.name = name ? name : "admin",
+                          .key_line = line,
+                          .opens = dtctl_args_has (&self->args, "open")};
+    int rc = dtctl_check_principal (self, init.name);
+    rc = rc ? rc : s_own_key (self, file, line, sizeof line, &key, &is_found);
     if (rc == 0) {
         dtctl_admin_socket_find (self);
         rc = dtctl_connect (self);
-        if (rc == DTCTL_EXIT_DENIED) {
-            dtctl_admin_socket_advise ();
+    }
+    if (rc == 0) {
+        init.found_in = is_found ? key : NULL;
+        init.relays = dtctl_admin_socket_must_relay (self, &leader);
+        rc = access_init (&init, DTCTL_CALLER (self));
+    }
+    if (rc == DTCTL_EXIT_DENIED) {
+        dtctl_admin_socket_advise ();
+    }
+    const s_way_t way = init.relays ? (s_way_t){leader.id ? leader.service : NULL, key}
+                                    : (s_way_t){self->endpoints, NULL};
+    if (rc == 0) {
+        s_show_rule (self, dt_text (init.name), dt_bytes (init.rule.data, init.rule.bytes));
+        if (!init.opens) {
+            dtctl_complain ("note: from now on, only principals (registered users) have access; to "
+                            "set what all others may do, run dtctl access grant anyone VERB PATH");
         }
+        s_note_older_keys (self, line, way);
     }
-    if (rc == 0) {
-        dtctl_admin_socket_lead (self, key);
-    }
-    if (rc == 0 && dtctl_args_has (&self->args, "open")) {
-        // Before anything is in force: nobody is to be shut out for a moment.
-        bool is_there, in_force;
-        rc = s_look (self, &is_there, &in_force);
-        rc = rc || !is_there || in_force ? rc : s_clear (self);
-        rc = rc ? rc : s_edit (self, DTKV_ACCESS_ANYONE, false, S_CREATE, "all .");
-    }
-    rc = rc ? rc : s_begin (self);
-    rc = rc ? rc : s_edit (self, name, false, S_CREATE, line);
-    rc = rc ? rc : s_edit (self, name, false, S_CREATE, "admin .");
-    if (rc == DTCTL_EXIT_UNAVAILABLE) {
-        dtctl_admin_socket_complain (self);
-    }
-    if (rc == 0 && reused) {
-        dtctl_complain ("note: %s already existed, so no new client key was created; the key in "
-                        "that file is now an administrator's key",
-                        key);
-    }
-    free (key);
-    rc = rc ? rc : s_show (self, name, false);
-    if (rc == 0 && !dtctl_args_has (&self->args, "open")) {
-        dtctl_complain ("note: from now on, only principals (registered users) have access; to set "
-                        "what all others may do, run dtctl access grant anyone VERB PATH");
-    }
-    if (rc == 0) {
-        s_note_older_keys (self, line);
+    if (rc == 0 && way.endpoint) {
         dtctl_revoked_note (self, NULL, dt_text ("all ."));
     }
+    dt_buffer_deinit (&init.rule);
+    free (key);
     return rc;
 }
 
 // --- reading -------------------------------------------------------------------------------------
+
+static int s_show (dtctl_t *self, const char *name, bool is_role);
 
 static bool s_may_see_all (dtctl_t *self)
 {
@@ -377,7 +327,7 @@ static void s_append_word (dt_buffer_t *command, const char *word)
 }
 
 // Print the command that revokes each key of a principal, except for the new one.
-static void s_note_keys_of (dtctl_t *self, const char *name, dt_bytes_t rule, const char *new_line,
+static void s_note_keys_of (const char *name, dt_bytes_t rule, const char *new_line, s_way_t way,
                             bool *noted)
 {
     dtkv_access_line_t line;
@@ -396,7 +346,11 @@ static void s_note_keys_of (dtctl_t *self, const char *name, dt_bytes_t rule, co
         }
         dt_buffer_t command = {0};
         dt_buffer_printf (&command, "dtctl --endpoint");
-        s_append_word (&command, self->endpoints);
+        s_append_word (&command, way.endpoint);
+        if (way.key_file) {
+            dt_buffer_printf (&command, " --key");
+            s_append_word (&command, way.key_file);
+        }
         dt_buffer_printf (&command, " access revoke");
         s_append_word (&command, name);
         dtctl_complain ("    %.*s key %s", (int) command.bytes, (const char *) command.data,
@@ -407,13 +361,15 @@ static void s_note_keys_of (dtctl_t *self, const char *name, dt_bytes_t rule, co
 
 // `access init` is what people run after a key was lost, and it takes no key away. An administrator
 // is every principal with `admin .`, by a grant of its own or by a role.
-static void s_note_older_keys (dtctl_t *self, const char *new_line)
+static void s_note_older_keys (dtctl_t *self, const char *new_line, s_way_t way)
 {
     dt_call_options_t options = dtctl_call_options (self, 0);
-    dt_list_t *list = dt_list_open (self->client, dt_text (DTKV_ACCESS_PATH_WHO), 0, &options);
+    dt_list_t *list = way.endpoint
+                          ? dt_list_open (self->client, dt_text (DTKV_ACCESS_PATH_WHO), 0, &options)
+                          : NULL;
     dt_list_item_t item;
     bool noted = false;
-    int rc = 0;
+    int rc = way.endpoint ? 0 : DTCTL_EXIT_UNAVAILABLE;
     while (rc == 0 && dt_list_next (list, &item) == DT_SUCCESS) {
         char name[PATH_BYTES];
         (void) snprintf (name, sizeof name, "%.*s", (int) item.name.bytes,
@@ -421,7 +377,7 @@ static void s_note_older_keys (dtctl_t *self, const char *new_line)
         uint32_t given = 0;
         rc = access_rights (DTCTL_CALLER (self), item.node.value, (msgpack_slice_t){0}, &given);
         if (rc == 0 && (given & PROTOCOL_RIGHT_ADMIN)) {
-            s_note_keys_of (self, name, item.node.value, new_line, &noted);
+            s_note_keys_of (name, item.node.value, new_line, way, &noted);
         }
     }
     if (rc != 0 || !dt_list_done (list)) {
@@ -444,7 +400,11 @@ static int s_remove (dtctl_t *self, const char *name, bool is_role)
     const bool is_read =
         dt_client_get (self->client, dt_text (path), &options, &before) == DT_SUCCESS &&
         dt_result_node (before, &rule);
-    const int rc = s_write (self, "access rm", dt_client_remove, path, 0);
+    dt_result_t *result;
+    const int code = dt_client_remove (self->client, dt_text (path), &options, &result);
+    const int rc =
+        dt_code_is_success (code) ? 0 : dtctl_fail ("access rm", dt_text (path), code, result);
+    dt_result_free (&result);
     if (rc == 0) {
         dtctl_revoked_note (self, path, is_read ? rule.value : dt_text ("all ."));
     }
@@ -526,10 +486,42 @@ static int s_show_changed (dtctl_t *self, const char *name, bool is_role)
     if (!s_may_see_all (self)) {
         dtctl_complain ("note: you asked for a change and it is done, but you no longer have "
                         "permission to see all access rules; to create an administrator, run dtctl "
-                        "access init on the leader's machine");
+                        "access init FILE on a node's machine");
         return 0;
     }
     return s_show (self, name, is_role);
+}
+
+// Take a line out of a rule, or without one remove the rule. The change is made even if other rules keep
+// the access, so that they can be revoked one by one.
+static int s_revoke (dtctl_t *self, const access_revoke_t *revoke)
+{
+    dt_buffer_t left = {0};
+    const bool checks =
+        !dtctl_args_has (&self->args, "keep-others") && (revoke->line || !revoke->is_role);
+    int rc = checks ? access_revoke_find_left (revoke, DTCTL_CALLER (self), &left) : 0;
+    if (rc == 0) {
+        rc = revoke->line ? s_edit (self, revoke->name, revoke->is_role, S_REVOKE, revoke->line)
+                          : s_remove (self, revoke->name, revoke->is_role);
+    }
+    if (rc == 0 && revoke->line) {
+        char path[PATH_BYTES];
+        (void) snprintf (path, sizeof path, "%s.%s", s_directory (revoke->is_role), revoke->name);
+        dtctl_revoked_note (self, path, dt_text (revoke->line));
+        rc = s_show_changed (self, revoke->name, revoke->is_role);
+    }
+    if (rc == 0 && left.bytes > 0) {
+        dtctl_complain (
+            "access: the rule is gone, but the rules below still give some or all of its "
+            "access. Revoke them too, or add --keep-others if you mean to keep them:");
+        for (dt_bytes_t rest = dt_bytes (left.data, left.bytes), line;
+             access_next_line (&rest, &line);) {
+            dtctl_complain ("    %.*s", (int) line.bytes, (const char *) line.data);
+        }
+        rc = DTCTL_EXIT_PRECONDITION;
+    }
+    dt_buffer_deinit (&left);
+    return rc;
 }
 
 static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_role)
@@ -564,25 +556,16 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
         return s_check (self, name, line);
     }
     rc = rc ? rc : dtctl_check_principal (self, name);
-    if (rc != 0 || strcmp (verb, "rm") == 0) {
-        return rc ? rc : s_remove (self, name, is_role);
+    const bool takes = strcmp (verb, "revoke") == 0;
+    if (rc != 0 || takes || strcmp (verb, "rm") == 0) {
+        return rc ? rc : s_revoke (self, &(access_revoke_t){name, is_role, takes ? line : NULL});
     }
-    bool takes = strcmp (verb, "revoke") == 0;
     bool make = adds || is_role || strcmp (name, DTKV_ACCESS_ANYONE) == 0;
     bool existed = true;
     if (adds && !is_role && (rc = s_read (self, dt_text (name), false, NULL, &existed)) != 0) {
         return rc;
     }
-    rc = s_edit (self, name, is_role,
-                 takes  ? S_REVOKE
-                 : make ? S_CREATE
-                        : S_GRANT,
-                 count > 2 ? line : NULL);
-    if (rc == 0 && takes) {
-        char path[PATH_BYTES];
-        (void) snprintf (path, sizeof path, "%s.%s", s_directory (is_role), name);
-        dtctl_revoked_note (self, path, dt_text (line));
-    }
+    rc = s_edit (self, name, is_role, make ? S_CREATE : S_GRANT, count > 2 ? line : NULL);
     rc = rc ? rc : s_show_changed (self, name, is_role);
     if (rc == 0 && !existed) {
         dtctl_complain ("note: without a limit on its work, one transaction of %s can hold up a "
@@ -591,11 +574,11 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     }
     const char *why;
     dtkv_access_line_t grant;
-    if (rc == 0 && !takes && !adds && s_read_grant (line, &grant, &why)) {
+    if (rc == 0 && !adds && s_read_grant (line, &grant, &why)) {
         dtctl_note_slashes ((dt_bytes_t){grant.text.data, grant.text.bytes});
         dtctl_note_pattern (self, (dt_bytes_t){grant.text.data, grant.text.bytes});
     }
-    bool roles = !takes && !adds && strcmp (self->args.arguments[2], "role") == 0;
+    bool roles = !adds && strcmp (self->args.arguments[2], "role") == 0;
     return rc || !roles ? rc : s_note_role (self, self->args.arguments[3]);
 }
 
@@ -620,7 +603,9 @@ static int dtctl_access (dtctl_t *self)
 // clang-format off
 static const dtctl_flag_t s_access_flags[] = {
     {"role", 0, NULL, "treat NAME as a role, not a principal", false},
-    {"open", 0, NULL, "init: let clients without a registered key keep their current access",
+    {"keep-others", 0, NULL, "revoke, rm: succeed even if other rules still give some of the access",
+     false},
+    {"open", 0, NULL, "init: give `all` on the whole tree to clients without a registered key",
      false},
     {"name", 0, "TEXT", "init: the administrator's name (default: admin)", false},
     {"cluster", 0, "FILE|KEY", "init: the cluster key to trust if a new client key file is created",
@@ -641,22 +626,23 @@ const dtctl_command_t dtctl_command_access = {
     "`backup` takes none either, and allows only backups. It is shown as read @access.backup.\n"
     "\n"
     "init [FILE]              create the first administrator, or a new one if the client key was lost.\n"
-    "                         Run it on a node's machine, as root or as the node's user. It creates\n"
-    "                         the key file FILE if needed (default: ~/.config/dongting/key).\n"
+    "                         Run it on any node's machine, as root or as the node's user.\n"
     "                         It uses the node's admin socket: --endpoint ipc://DIR/admin.sock.\n"
-    "                         If the node is a follower, init first tries to make it the leader\n"
+    "                         It takes the client key in FILE, or creates one there. Without FILE,\n"
+    "                         it creates your own key file (default: ~/.config/dongting/key)\n"
     "add NAME [KEY|FILE]      create a principal with this public key. If the principal already\n"
     "                         exists, add the key to it\n"
     "grant NAME VERB PATH     grant a permission. To give a principal a role, use `grant NAME role ROLE`.\n"
     "                         To give a role a permission, use `grant --role ROLE VERB PATH`\n"
     "revoke NAME VERB PATH    revoke a permission. To revoke a role or a client key, use\n"
-    "                         `revoke NAME role ROLE` or `revoke NAME key KEY`\n"
+    "                         `revoke NAME role ROLE` or `revoke NAME key KEY`. If other rules\n"
+    "                         still give the access, it names them and exits with code 4\n"
     "show [NAME]              show all rules, or those of NAME. Without permission to see all rules,\n"
     "                         you see only your own rules\n"
     "rm NAME                  remove a principal and its limits, and end its sessions in every group\n"
     "check NAME VERB PATH     test a permission: prints yes, or prints no and exits with code 5\n"
     "\n"
-    "  dtctl access init --cluster /etc/dongting/cluster.key\n"
+    "  dtctl access init admin.key --cluster /etc/dongting/cluster.key\n"
     "  dtctl access add alice alice.key && dtctl access grant alice all app.billing\n"
     "  dtctl access grant anyone read app.common\n",
     s_access_flags, 1, 4, dtctl_access};

@@ -8,26 +8,28 @@
 #include "dtkv/service/access/access_rule.h"
 #include "transport/protocol/protocol_operation.h"
 
-typedef void (access_grant_fn) (void *user, dt_bytes_t path, uint32_t rights);
-
 // Roles name no other roles, so this recurses only once.
-static int s_grants (service_caller_t *caller, dt_bytes_t rule, bool of_role,
+static int s_grants (service_caller_t *caller, dt_bytes_t rule, dt_bytes_t of_role,
                      access_grant_fn *visit, void *user)
 {
     int rc = 0;
-    dtkv_access_line_t line;
-    dtkv_access_text_t text = {
-        .left = {rule.data, rule.bytes}, .of_role = of_role, .of_copy = true};
-    while (rc == 0 && dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
+    for (dt_bytes_t written; rc == 0 && access_next_line (&rule, &written);) {
+        dtkv_access_line_t line;
+        dtkv_access_text_t text = {
+            .left = {written.data, written.bytes}, .of_role = of_role.bytes > 0, .of_copy = true};
+        if (!dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
+            rule.bytes = text.why ? 0 : rule.bytes; // As in a node, a wrong line ends the rule.
+            continue;
+        }
         const dt_bytes_t name = dt_bytes (line.text.data, line.text.bytes);
         if (line.kind == DTKV_ACCESS_GRANT) {
-            visit (user, name,
-                   line.rights | (line.rights & PROTOCOL_RIGHT_WRITE ? PROTOCOL_RIGHT_PUBLISH : 0) |
-                       (line.rights & PROTOCOL_RIGHT_ADMIN ? PROTOCOL_RIGHT_CREATE : 0));
+            line.rights |= (line.rights & PROTOCOL_RIGHT_WRITE ? PROTOCOL_RIGHT_PUBLISH : 0) |
+                           (line.rights & PROTOCOL_RIGHT_ADMIN ? PROTOCOL_RIGHT_CREATE : 0);
+            visit (user, &(access_grant_t){name, line.rights, written, of_role});
         } else if (line.kind == DTKV_ACCESS_ROLE) {
             access_rule_t role = access_rule (caller, DTKV_ACCESS_PATH_ROLES, name);
             if (access_rule_read (&role)) {
-                role.rc = s_grants (caller, dt_bytes (role.text.data, role.text.bytes), true, visit,
+                role.rc = s_grants (caller, dt_bytes (role.text.data, role.text.bytes), name, visit,
                                     user);
             }
             rc = access_rule_end (&role);
@@ -36,16 +38,22 @@ static int s_grants (service_caller_t *caller, dt_bytes_t rule, bool of_role,
     return rc;
 }
 
+int access_each_grant (service_caller_t *caller, dt_bytes_t text, access_grant_fn *visit,
+                       void *user)
+{
+    return s_grants (caller, text, dt_text (""), visit, user);
+}
+
 typedef struct {
     msgpack_slice_t path;
     uint32_t rights;
 } s_sum_t;
 
-static void s_add_rights (void *user, dt_bytes_t top, uint32_t rights)
+static void s_add_rights (void *user, const access_grant_t *grant)
 {
     s_sum_t *sum = user;
-    if (dtkv_path_is_below (sum->path.data, sum->path.bytes, top.data, top.bytes)) {
-        sum->rights |= rights;
+    if (dtkv_path_is_below (sum->path.data, sum->path.bytes, grant->path.data, grant->path.bytes)) {
+        sum->rights |= grant->rights;
     }
 }
 
@@ -53,15 +61,16 @@ int access_rights (service_caller_t *caller, dt_bytes_t text, msgpack_slice_t pa
                    uint32_t *rights)
 {
     s_sum_t sum = {.path = path};
-    const int rc = s_grants (caller, text, false, s_add_rights, &sum);
+    const int rc = access_each_grant (caller, text, s_add_rights, &sum);
     *rights |= sum.rights;
     return rc;
 }
 
-static void s_add_path (void *user, dt_bytes_t path, uint32_t rights)
+static void s_add_path (void *user, const access_grant_t *grant)
 {
     access_paths_t *self = user;
-    if (rights & self->rights) {
+    const dt_bytes_t path = grant->path;
+    if (grant->rights & self->rights) {
         if ((self->count & (self->count - 1)) == 0) {
             self->items = dt_realloc (self->items, (2 * self->count + 1) * sizeof *self->items);
         }
@@ -77,7 +86,7 @@ static int s_compare_paths (const void *one, const void *other)
 
 int access_paths_find (access_paths_t *self, service_caller_t *caller, dt_bytes_t text)
 {
-    const int rc = s_grants (caller, text, false, s_add_path, self);
+    const int rc = access_each_grant (caller, text, s_add_path, self);
     if (self->count > 1) {
         qsort (self->items, self->count, sizeof *self->items, s_compare_paths);
     }

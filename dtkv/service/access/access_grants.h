@@ -6,6 +6,18 @@
 #include "dtkv/service/service_caller.h"
 #include "transport/protocol/msgpack_cursor.h"
 
+typedef struct {
+    dt_bytes_t path; // Empty for the whole tree.
+    uint32_t rights; // With all that they include.
+    dt_bytes_t line; // As it is written.
+    dt_bytes_t role; // That has the line; empty if the text itself has it.
+} access_grant_t;
+
+// Visit the grants in a principal's text, and those of its roles.
+typedef void (access_grant_fn) (void *user, const access_grant_t *grant);
+int access_each_grant (service_caller_t *caller, dt_bytes_t text, access_grant_fn *visit,
+                       void *user);
+
 // Add to *rights what a principal's text grants at a path, by itself or through its roles.
 int access_rights (service_caller_t *caller, dt_bytes_t text, msgpack_slice_t path,
                    uint32_t *rights);

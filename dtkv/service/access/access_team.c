@@ -163,11 +163,12 @@ static void s_check_other (void *user, dt_bytes_t name, dt_bytes_t text)
                 team->name, (int) path.bytes, (const char *) path.data, (int) name.bytes,
                 (const char *) name.data);
         } else if (client_path_is_within (team->directory, path)) {
-            service_warn (self->caller,
-                          "warning: the directory is inside %.*s, so the team %.*s can read and "
-                          "change it too, and that team's quota also counts it",
-                          (int) path.bytes, (const char *) path.data, (int) name.bytes,
-                          (const char *) name.data);
+            self->rc = service_refuse (
+                self->caller, SERVICE_IN_THE_WAY,
+                "the directory is inside %.*s, so the team %.*s could read and change it; choose "
+                "another with --dir, or share it with dtctl access grant",
+                (int) path.bytes, (const char *) path.data, (int) name.bytes,
+                (const char *) name.data);
         }
     }
 }

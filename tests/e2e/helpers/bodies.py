@@ -99,6 +99,7 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "transaction_list": [],
     "transaction_end": [1, 0],
     "transaction_pause": [0],
+    "relay": [0, 5, b"\x91\xa1a"],
     "snapshot_begin": None,
     "subtree_check": [b"secret", 1, 2, 0],
 }
