@@ -37,14 +37,14 @@ def directions(workspace, *flags):
         source.ctl("del", "--prefix", "")
         write(source, dict.fromkeys(("written", "deleted", "dropped", "again"), "first"))
         with contextlib.closing(Distance(copy.port, 0.02)) as way:
-            yield source, copy, way, begin(workspace, source, way, "--replace")
+            yield source, copy, way, begin(workspace, source, way, "--replace", "--renumber")
 
 
-def end(importer):
+def end(importer, code=0):
     importer.send_signal(signal.SIGINT)
     importer.send_signal(signal.SIGCONT)
     errors = importer.communicate(timeout=lib.HANG_S)[1].decode()
-    check_equal(importer.returncode, 0, errors)
+    check_equal(importer.returncode, code, errors)
     return errors
 
 
@@ -78,7 +78,7 @@ def test_a_backlog_does_not_overwrite_newer_writes(workspace):
         write(source, {"dropped": None})
         newer = {"written": "newer", "deleted": None, "created": "newer", "dropped": "newer"}
         write(copy, newer)
-        errors = end(importer)
+        errors = end(importer, 1)
         check_equal(set(re.findall(r"the key (\S+) was changed.* is kept", errors)), set(newer))
         expected = "again older created newer dropped newer written newer".split()
         check_equal(copy.lines("get", "--prefix", ""), expected)
@@ -95,9 +95,27 @@ def test_a_lost_reply_is_no_conflict_and_overwrites_nothing(workspace):
         write(source, {"written": "older too", "again": "third"})
         way.shape("client", "server")
         way.heal()
-        check_equal(re.findall(r"the key (\S+) was changed", end(importer)), ["written"])
+        check_equal(re.findall(r"the key (\S+) was changed", end(importer, 1)), ["written"])
         expected = "again third dropped first written newer".split()
         check_equal(copy.lines("get", "--prefix", ""), expected)
+
+
+def test_the_first_copy_overwrites_no_write_that_arrives_meanwhile(workspace):
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    for turn in range(8):
+        write(source, {f"k{turn}": "v" * 100_000})
+    write(source, {"z": "older"})
+    with contextlib.closing(Distance(copy.port, 0.02, 300_000)) as way:
+        command = [workspace.program("dtctl"), "import-etcd", source.address, "--to", way.url]
+        importer = subprocess.Popen([*command, "--once", "--replace"], stderr=subprocess.PIPE)
+        workspace.processes.append(importer)
+        until(lambda: copy.lines("get", "k0"), "the destination's keys have been read")
+        importer.send_signal(signal.SIGSTOP)
+        write(copy, {"z": "newer"})
+        importer.send_signal(signal.SIGCONT)
+        errors = importer.communicate(timeout=lib.HANG_S)[1].decode()
+    check(importer.returncode == 1 and "the key z was changed" in errors, errors)
+    check_equal(copy.lines("get", "z"), ["z", "newer"])
 
 
 def test_low_limits_of_etcd_are_found(workspace):

@@ -50,7 +50,7 @@ def test_the_way_back_is_the_same_the_other_way_round(workspace: Workspace) -> N
     new.ctl("put", "comes", "1")
     ran = ctl(workspace, new.address, "--to", old.address, "--once", code=4)
     check("2 keys already" in ran.err and "--replace" in ran.err, ran.err)
-    importer = begin(workspace, new, old, "--replace")
+    importer = begin(workspace, new, old, "--replace", "--renumber")
     same(new, old)
     new.ctl("put", "comes", "2")
     same(new, old)
@@ -62,7 +62,7 @@ def test_a_lease_that_is_renewed_makes_no_difference(workspace: Workspace) -> No
     source, copy = serve(workspace), Etcd(workspace, "old").start()
     lease = source.lines("lease", "grant", "600")[0].split()[1]
     source.ctl("put", "mine", "v", "--lease", lease)
-    importer = begin(workspace, source, copy)
+    importer = begin(workspace, source, copy, "--renumber")
     source.ctl("lease", "keep-alive", "--once", lease)
     importer.send_signal(signal.SIGINT)
     check_equal(importer.wait(), 0, "both were equal")

@@ -88,8 +88,9 @@ def test_revisions_of_the_source_count_as_compacted(workspace: Workspace) -> Non
     check_equal(later.json("get", "--prefix", "")["kvs"], before["kvs"], "a backup after the move")
     check(revision(later) > revision(copy) + MARGIN_MIN, "a restore adds to the raised revision")
 
-    back = ctl(workspace, copy.address, "--to", source.url, "--replace", "--once")
-    check("cannot raise its revision" in back.err and "--bump-revision 2" in back.err, back.err)
+    back = (copy.address, "--to", source.url, "--replace", "--once")
+    check("--renumber" in ctl(workspace, *back, code=4).err, "etcd's revisions would be lower")
+    ctl(workspace, *back, "--renumber")
 
 
 def test_the_margin_is_renewed_when_the_source_catches_up(workspace: Workspace) -> None:
@@ -114,32 +115,19 @@ def test_the_margin_is_renewed_when_the_source_catches_up(workspace: Workspace) 
     check_is_ahead(copy, revision(source))
 
 
-def test_keys_in_another_group_are_copied_with_a_warning(workspace: Workspace) -> None:
-    program(workspace)
-    source, node = Etcd(workspace, "old").start(), workspace.node()
-    put_all(source, {"k": "1"})
-    node.ctl("group", "add", "2")
-    node.ctl("mount", "etcd", "2")
-    copy = Gateway(workspace, node.endpoint).start()
-    ran = ctl(workspace, source.address, "--to", copy.url, "--once")
-    check("cannot raise its revision" in ran.err and "gateway's group" in ran.err, ran.err)
-    check_equal(content(copy), content(source))
-
-
 def test_raising_the_revision_needs_an_administrator(workspace: Workspace) -> None:
     program(workspace)
     source = Etcd(workspace, "old").start()
     put_all(source, {"k": "1"})
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
-    key = guarded.add("gateway", "all etcd")
+    key = guarded.add("gateway", "all etcd", "read etcd-auth")
     copy = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", key).start()
-    ran = ctl(workspace, source.address, "--to", copy.url, "--once")
-    check("warning" in ran.err and "dtctl raise-index 1000000002" in ran.err, ran.err)
-    check_equal(content(copy), content(source), "the keys are copied, as by version 0.2.0")
-    check("repeat this command with --replace" in ran.err, ran.err)
+    ran = ctl(workspace, source.address, "--to", copy.url, "--once", code=4)
+    check("dtctl raise-index 1000000002" in ran.err, ran.err)
+    check_equal(content(copy), [], "nothing is copied")
     guarded.admin("raise-index", "1000000002")
-    ran = ctl(workspace, source.address, "--to", copy.url, "--once", "--replace")
+    ran = ctl(workspace, source.address, "--to", copy.url, "--once")
     check("warning" not in ran.err, ran.err)
     check_is_ahead(copy, revision(source))
 
@@ -213,23 +201,22 @@ def test_keys_keep_their_versions(workspace: Workspace) -> None:
 
     put_all(copy, {"ids": "theirs", "new": "theirs"})
     put_all(source, {"ids": "ours", "new": "ours"})
-    until(lambda: value_of(copy, "ids") == ["ours"], "the keys are overwritten", period_s=0.1)
-    put_all(copy, {"ids": "theirs"})  # A key is named only once.
-    put_all(source, {"ids": "last"})
-    until(lambda: value_of(copy, "ids") == ["last"], "it is overwritten again", period_s=0.1)
-    put_all(source, {"new": "again"})  # This replaces only the mirror's own write.
+    put_all(source, {"last": "1"})
+    until(lambda: value_of(copy, "last") == ["1"], "the changes have arrived", period_s=0.1)
+    put_all(source, {"ids": "last"})  # A key is named only once.
     importer.send_signal(signal.SIGINT)
     errors = importer.communicate(timeout=lib.WAIT_S)[1].decode()
-    check_equal(re.findall(r"the key (\S+) was changed", errors), ["moved", "ids", "new"], errors)
-    check("have overwritten 4 changes" in errors and errors.count("\n") == 4, errors)
-    higher = {"moved": 9, "ids": 12, "new": 3}
+    check_equal(re.findall(r"the key (\S+) was changed", errors), ["ids", "new"], errors)
+    check(importer.returncode == 1 and "3 changes of the source were not" in errors, errors)
+    check_equal(value_of(copy, "ids") + value_of(copy, "new"), ["theirs", "theirs"])
+    higher = {"moved": 9, "ids": 9}
     check_equal(versions(copy), {**versions(source), **higher}, "each value has its own version")
 
     draw(source, "again", 2)
     put_all(copy, {"moved": "theirs"})
     ran = ctl(workspace, source.address, "--to", copy.url, "--replace", "--once")
-    check("3 keys have a higher version" in ran.err and "ended, equal" in ran.text, ran)
-    higher["moved"] = 11
+    check("2 keys have a higher version" in ran.err and "ended, equal" in ran.text, ran)
+    higher = {"moved": 11, "new": 2}
     check_equal(versions(copy), {**versions(source), **higher}, "a second run compares versions")
 
     saved, restored = f"{workspace.path}/saved", workspace.node("new", start=False, cluster_id=8)
@@ -238,8 +225,8 @@ def test_keys_keep_their_versions(workspace: Workspace) -> None:
     lib.run([dtd, "--restore", saved, "--data-dir", restored.data_dir, "--cluster-id", "8"])
     later = Gateway(workspace, restored.start().endpoint, "later").start()
     draw(later, "ids", 1)
-    check_equal(versions(later), {**versions(source), **higher, "ids": 13}, "after a restore")
-    back = ctl(workspace, later.address, "--to", source.url, "--replace", "--once")
+    check_equal(versions(later), {**versions(source), **higher, "ids": 11}, "after a restore")
+    back = ctl(workspace, later.address, "--to", source.url, "--replace", "--once", code=4)
     check("cannot keep the keys' versions" in back.err, back.err)
 
 
@@ -326,7 +313,7 @@ def test_a_destination_that_has_lost_changes_ends_the_mirror(workspace: Workspac
 def test_a_later_write_does_not_hide_what_the_destination_has_lost(workspace: Workspace) -> None:
     source, copy = serve(workspace), Etcd(workspace, "old").start()
     put_all(source, {"lost": "1"})
-    importer = begin(workspace, source, copy)
+    importer = begin(workspace, source, copy, "--renumber")
     importer.send_signal(signal.SIGSTOP)
     copy.kill()
     shutil.rmtree(os.path.join(workspace.path, "old"))
@@ -435,20 +422,16 @@ def test_each_side_has_its_own_certificates(workspace: Workspace) -> None:
         ran = ctl(workspace, *command, *wrong, code=6)
         check(cause in ran.err, ran.err)
 
-    def unused(*arguments: str) -> list[str]:
-        return re.findall(r"--(\S+) does not apply", ctl(workspace, *arguments).err)
-
-    own = (*flags("from-", "from"), *flags("to-", "to"))
-    check_equal(unused(*command, *own, "--ca=x"), ["ca"], "both sides have their own")
-    check_equal(unused(*command, *flags("", "from"), *flags("to-", "to")), [])
+    ctl(workspace, *command, *flags("from-", "from"), *flags("to-", "to"))
+    ctl(workspace, *command, *flags("", "from"), *flags("to-", "to"))
     check_equal(content(servers["to"]), content(servers["from"]))
-    plain = (servers["from"].address, *command[1:])
-    check_equal(unused(*plain, *flags("", "to"), "--from-ca=x"), ["from-ca"])
-    plain = (servers["from"].address, "--to", servers["to"].address, *command[3:])
-    check_equal(
-        unused(*plain, *flags("", "to"), *flags("to-", "to")),
-        ["to-ca", "to-cert", "to-cert-key", "ca", "cert", "cert-key"],
-    )
+    for plain, unused in (
+        ((*command[1:], *flags("", "to"), "--from-ca=x"), "--from-ca"),
+        (("--to", servers["to"].address, *flags("to-", "to")), "--to-ca"),
+        (("--to", servers["to"].address, *flags("", "to")), "--ca"),
+    ):
+        ran = ctl(workspace, servers["from"].address, *plain, code=2)
+        check(f"{unused} does not apply" in ran.err, ran.err)
 
     # In a private view of the files, the system trusts both servers.
     system = workspace.directory("system")
@@ -466,6 +449,25 @@ def test_each_side_has_its_own_certificates(workspace: Workspace) -> None:
             check("certificate" in ran.err, f"{flag} replaces the system's authorities: {ran.err}")
 
 
+def test_keys_that_need_a_login_are_not_copied_to_an_open_gateway(workspace: Workspace) -> None:
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    put_all(source, {"k": "1"})
+    path = os.path.join(workspace.path, "snapshot.db")
+    for server in (source, copy):
+        server.ctl("user", "add", "root:pw")
+        server.ctl("user", "grant-role", "root", "root")
+    source.ctl("auth", "enable")
+    source.ctl("--user", "root:pw", "snapshot", "save", path)
+    sources = (f"root:pw@{source.address}", path)
+    for each in sources:
+        check("auth enable" in ctl(workspace, each, "--to", copy.url, code=4).err, "it is refused")
+    check_equal(content(copy), [])
+    ctl(workspace, path, "--to", copy.url, "--without-auth")
+    copy.ctl("auth", "enable")
+    for each in sources:
+        ctl(workspace, each, "--to", f"root:pw@{copy.address}", "--once", "--replace")
+
+
 def test_a_snapshot_of_etcd_is_imported(workspace: Workspace) -> None:
     source, copy = Etcd(workspace, "old").start(), serve(workspace)
     put_all(source, {f"k/{number}": str(number) * 50 for number in range(1500)})  # Many pages.
@@ -481,15 +483,12 @@ def test_a_snapshot_of_etcd_is_imported(workspace: Workspace) -> None:
     path = os.path.join(workspace.path, "snapshot.db")
     source.ctl("snapshot", "save", path)
 
-    ran = ctl(workspace, path, "--to", copy.url, "-o", "json", "--from-ca=x")
+    ran = ctl(workspace, path, "--to", copy.url, "-o", "json")
     check_equal(ran.records()[-1]["revision"], revision(source), "the snapshot's revision")
-    check("--from-ca does not apply, because the source is a file" in ran.err, ran.err)
-    check("users and roles are not copied" in ran.err, ran.err)
     check_equal(content(copy), content(source))
     check_is_ahead(copy, revision(source))
     check_equal(copy.call("/v3/lease/timetolive", {"ID": 8})["grantedTTL"], "600")
-    ran = ctl(workspace, source.address, "--to", copy.url, "--once", "--replace")
-    check("users and roles are not copied" in ran.err, ran.err)
+    ctl(workspace, source.address, "--to", copy.url, "--once", "--replace")
 
     expected = content(source)
     assert source.process

@@ -107,8 +107,10 @@ def test_an_import_says_that_a_release_cannot_keep_versions(workspace: Workspace
 
     def check_import(to: etcd_lib.Server, cause: str | None, version: str) -> None:
         command = [workspace.program("dtctl"), "import-etcd", source.address, "--to", to.url]
-        err = run([*command, "--once", "--replace"]).err
+        err = run([*command, "--once", "--replace"], code=4 if cause else 0).err
         check("cannot keep the keys' versions" in err and cause in err if cause else not err, err)
+        if cause:
+            run([*command, "--once", "--replace", "--renumber"])
         check_equal(to.call("/v3/kv/range", {"key": "aw=="})["kvs"][0]["version"], version)
 
     for leader, cause in ((3, "a node runs an older"), (1, "node 3 runs an older")):

@@ -115,7 +115,8 @@ static int s_fail (s_import_t *self, int code)
     }
     if (s_exit_of (code) != DTCTL_EXIT_UNAVAILABLE) {
         service_note (&self->caller.base, "%s", mirror_error (mirror));
-        return s_exit_of (code);
+        const bool is_refused = code == ETCD_REMOTE_PRECONDITION && mirror->witness.revision == 0;
+        return is_refused ? DTCTL_EXIT_PRECONDITION : s_exit_of (code);
     }
     if (!self->waiting) {
         service_note (&self->caller.base, "%s; trying again until the server answers",
@@ -300,15 +301,9 @@ static int s_run (s_import_t *self)
                                  : s_follow (self);
         rc = code == 0 ? 0 : s_fail (self, code);
     }
-    if (mirror->overwritten.count > 0) {
-        service_note (&self->caller.base,
-                      "warning: changes of the source have overwritten %" PRIu64
-                      " changes that were made at the destination",
-                      mirror->overwritten.count);
-    }
     if (mirror->withheld.count > 0) {
         service_note (&self->caller.base,
-                      "warning: %" PRIu64 " changes of the source were not copied, because their "
+                      "%" PRIu64 " changes of the source were not copied, because their "
                       "keys were changed at the destination",
                       mirror->withheld.count);
     }
@@ -330,6 +325,11 @@ static int s_run (s_import_t *self)
             "import-etcd: stopped before every change of the source was copied; to continue, run "
             "the "
             "same command with --replace, unless programs already write to the destination");
+        return DTCTL_EXIT_ERROR;
+    }
+    if (mirror->withheld.count > 0) {
+        dtctl_complain ("import-etcd: all other changes were copied; compare those keys on both "
+                        "sides, and put the right values to the destination");
         return DTCTL_EXIT_ERROR;
     }
     uint64_t differing;
@@ -417,45 +417,28 @@ static const char *s_tls_file (const dtctl_args_t *args, s_tls_flags_t flags, in
                              s_has_own (args, flags, file) ? flags[file] : s_shared_flags[file]);
 }
 
-// Warn of a side's own flags that it ignores. `client` is NULL if the side is a snapshot.
-static void s_warn_of_own_flags (const dtctl_args_t *args, s_tls_flags_t flags,
-                                 const etcd_remote_t *client)
+// Whoever gives a file for TLS believes that the connection is encrypted. `client` is NULL for a snapshot.
+static int s_check_own_flags (dtctl_t *dtctl, s_tls_flags_t flags, const etcd_remote_t *client)
 {
     const char *plain_url = client ? etcd_remote_plain_url (client) : NULL;
-    for (int file = 0; file < S_TLS_FILES; file++) {
-        if (dtctl_args_has (args, flags[file]) && !client) {
-            dtctl_complain (
-                "import-etcd: warning: --%s does not apply, because the source is a file",
-                flags[file]);
-        } else if (dtctl_args_has (args, flags[file]) && plain_url) {
-            dtctl_complain ("import-etcd: warning: --%s does not apply to %s, which is reached "
-                            "without TLS; to use TLS, begin its address with https://",
-                            flags[file], plain_url);
+    for (int file = 0; plain_url && file < S_TLS_FILES; file++) {
+        if (dtctl_args_has (&dtctl->args, flags[file])) {
+            return dtctl_usage (dtctl,
+                                "--%s does not apply to %s, which is reached without TLS; begin "
+                                "its address with https://, or leave the flag out",
+                                flags[file], plain_url);
         }
     }
+    return 0;
 }
 
-static void s_warn_of_unused_flags (const dtctl_args_t *args, const mirror_t *mirror)
+static int s_check_tls_flags (dtctl_t *dtctl, const mirror_t *mirror)
 {
-    s_warn_of_own_flags (args, s_from_flags, mirror->from);
-    s_warn_of_own_flags (args, s_to_flags, mirror->to);
-    const bool from_has_tls = mirror->from && etcd_remote_uses_tls (mirror->from);
-    const bool to_has_tls = etcd_remote_uses_tls (mirror->to);
-    for (int file = 0; file < S_TLS_FILES; file++) {
-        const char *why = NULL;
-        if (!from_has_tls && !to_has_tls) {
-            why = "no address begins with https://, so TLS is not used";
-        } else if ((!from_has_tls || s_has_own (args, s_from_flags, file)) &&
-                   (!to_has_tls || s_has_own (args, s_to_flags, file))) {
-            why = "each side that uses TLS has its own flag instead";
-        } else if (file == S_CERT_KEY && !dtctl_args_has (args, s_shared_flags[S_CERT])) {
-            why = "--cert is not given";
-        }
-        if (why && dtctl_args_has (args, s_shared_flags[file])) {
-            dtctl_complain ("import-etcd: warning: --%s does not apply, because %s",
-                            s_shared_flags[file], why);
-        }
-    }
+    const bool has_tls =
+        (mirror->from && etcd_remote_uses_tls (mirror->from)) || etcd_remote_uses_tls (mirror->to);
+    int rc = s_check_own_flags (dtctl, s_from_flags, mirror->from);
+    rc = rc ? rc : s_check_own_flags (dtctl, s_to_flags, mirror->to);
+    return rc || has_tls ? rc : s_check_own_flags (dtctl, s_shared_flags, mirror->to);
 }
 
 // Make the client for one side. Returns 0, or an exit code after complaining.
@@ -508,13 +491,13 @@ int dtctl_import_etcd (dtctl_t *dtctl)
     } else if (rc == 0) {
         rc = s_connect (&self.caller, from, s_from_flags, &mirror->from);
     }
-    if (rc == 0) {
-        s_warn_of_unused_flags (&dtctl->args, mirror);
-    }
+    rc = rc ? rc : s_check_tls_flags (dtctl, mirror);
     mirror->leases = (mirror_leases_t){.from = mirror->from, .to = mirror->to, .db = mirror->db};
     mirror->caller = &self.caller.base;
     mirror->show = s_show;
     mirror->replaces = dtctl_args_has (&dtctl->args, "replace");
+    mirror->opens = dtctl_args_has (&dtctl->args, "without-auth");
+    mirror->revisions.renumbers = dtctl_args_has (&dtctl->args, "renumber");
     rc = rc ? rc : s_run (&self);
     mirror_deinit (mirror);
     etcd_db_deinit (&db);

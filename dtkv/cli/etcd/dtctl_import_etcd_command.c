@@ -8,6 +8,11 @@ static const dtctl_flag_t s_import_etcd_flags[] = {
     {"to", 0, "ENDPOINT", "the destination (default: http://127.0.0.1:2379)", false},
     {"replace", 0, NULL,
      "allow a non-empty destination, and remove any keys there that the source lacks", false},
+    {"renumber", 0, NULL,
+     "allow a destination whose revisions or versions are lower, such as etcd; you must then restart "
+     "all programs when you switch them over", false},
+    {"without-auth", 0, NULL,
+     "allow a destination without authentication, although the source has it enabled", false},
     {"once", 0, NULL, "exit as soon as the destination has caught up with the source", false},
     {"ca", 0, "FILE", "trust only these CA certificates (default: the system's)", false},
     {"cert", 0, "FILE", "client certificate, for servers that require one", false},
@@ -31,17 +36,18 @@ const dtctl_command_t dtctl_command_import_etcd = {
     "\n"
     "Before it copies to a gateway, dtctl checks the limits, and raises the revision far above the\n"
     "source's. Programs that resume a watch there are then told to list again. To migrate back to\n"
-    "etcd, swap the two endpoints; dtctl cannot raise the revision of etcd, and says what to do.\n"
+    "etcd, swap the two endpoints and give --renumber, because dtctl cannot raise the revision of etcd.\n"
     "\n"
     "dtctl reports its lag and when it has caught up, and resumes after either side was unreachable.\n"
     "Stop the writers, press Ctrl-C, and wait for exit code 0 before you switch the writers over.\n"
     "The import first copies the changes that the source has made until then.\n"
-    "Keys that programs have changed at the destination may still differ; the last line counts them.\n"
+    "Keys that programs have changed at the destination stay as they are; the last line counts them.\n"
+    "If the source has changed such a key too, the import names it and exits with code 1.\n"
     "FROM and ENDPOINT have the form [http[s]://][USER:PASSWORD@]HOST:PORT. Separate several\n"
     "addresses with commas.\n"
     "\n"
     "  dtctl import-etcd old1:2379,old2:2379 --to http://127.0.0.1:2379\n"
     "  dtctl import-etcd snapshot.db --to http://127.0.0.1:2379\n"
-    "  dtctl import-etcd 127.0.0.1:2379 --to old1:2379 --replace       migrate back\n",
+    "  dtctl import-etcd 127.0.0.1:2379 --to old1:2379 --replace --renumber      migrate back\n",
     s_import_etcd_flags, 1, 1, dtctl_import_etcd};
 // clang-format on

@@ -99,11 +99,9 @@ static const char *s_on_meta (void *context, bolt_slice_t key, bolt_slice_t valu
                : NULL;
 }
 
-static const char *s_count (void *count, bolt_slice_t key, bolt_slice_t value)
+static const char *s_on_auth (void *has_auth, bolt_slice_t key, bolt_slice_t value)
 {
-    (void) key;
-    (void) value;
-    ++*(size_t *) count;
+    *(bool *) has_auth |= s_is (key, "authEnabled") && s_is (value, "\1");
     return NULL;
 }
 
@@ -163,8 +161,7 @@ const char *etcd_db_init (etcd_db_t *self, bolt_slice_t file)
     }
     why = why ? why : bolt_walk (&bolt, "lease", NULL, s_on_lease, self);
     why = why ? why : bolt_walk (&bolt, "meta", NULL, s_on_meta, self);
-    why = why ? why : bolt_walk (&bolt, "authUsers", NULL, s_count, &self->users);
-    why = why ? why : bolt_walk (&bolt, "authRoles", NULL, s_count, &self->roles);
+    why = why ? why : bolt_walk (&bolt, "auth", NULL, s_on_auth, &self->has_auth);
     s_keep_latest (self);
     return why;
 }

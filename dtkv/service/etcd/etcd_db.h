@@ -22,8 +22,8 @@ typedef struct {
     size_t keys;                    // How many there are.
     etcd_db_lease_t *leases;
     size_t lease_count;
-    size_t users, roles; // How many the snapshot has.
-    int64_t revision;    // When the snapshot was taken. It is at least 1.
+    bool has_auth;    // Authentication is enabled.
+    int64_t revision; // When the snapshot was taken. It is at least 1.
 } etcd_db_t;
 
 // Check the whole file, and index it. The file must outlive `self`. Returns NULL, or a static text

@@ -108,8 +108,9 @@ int mirror_check_source (mirror_t *self)
 // Copying
 // ------------------------------------------------------------------------------------------
 
-// Have a key changed or removed over there.
-static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, int64_t lease)
+// Have a key changed or removed over there. In a copy, `theirs` is what the destination has, or NULL.
+static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, int64_t lease,
+                     const Mvccpb__KeyValue *theirs)
 {
     mirror_growth_t growth = {0};
     mirror_batch_measure (&self->batch, kv, remove, &growth);
@@ -120,6 +121,7 @@ static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, in
         return code;
     }
     mirror_change_t *item = mirror_batch_add (&self->batch, kv->key, remove ? NULL : &kv->value);
+    item->guard = theirs ? theirs->mod_revision : 0;
     item->lease = remove ? 0 : lease;
     item->version = remove ? 0 : mirror_version (self, kv);
     return 0;
@@ -174,7 +176,13 @@ static int s_may_overwrite (mirror_t *self, ProtobufCBinaryData key, const Mvccp
     const bool went_with_lease =
         !theirs && entry->lease != 0 &&
         !mirror_lease_is_kept_since (&self->leases, entry->lease, entry->grants);
-    *may = self->replaces || entry->state == MIRROR_ENTRY_UNSURE || went_with_lease ||
+    const int64_t revision = theirs ? theirs->mod_revision : 0;
+    const bool is_either =
+        entry->state == MIRROR_ENTRY_UNSURE &&
+        (revision == entry->mod_revision ||
+         entry->value ==
+             (theirs ? mirror_record_hash (&self->record, theirs->value) : MIRROR_GONE));
+    *may = (self->replaces && revision <= self->replaced) || is_either || went_with_lease ||
            s_is_as_recorded (self, entry, theirs, true);
     if (*may) {
         return 0;
@@ -224,7 +232,7 @@ static int s_copy_key (mirror_t *self, const Mvccpb__KeyValue *ours, const Mvccp
         self->higher +=
             writes && theirs && self->batch.has_versions && theirs->version >= ours->version;
     }
-    return code == 0 && writes ? s_change (self, ours, false, lease) : code;
+    return code == 0 && writes ? s_change (self, ours, false, lease, theirs) : code;
 }
 
 // Deal with a key that only the destination has.
@@ -235,7 +243,7 @@ static int s_copy_absence (mirror_t *self, const Mvccpb__KeyValue *theirs)
     if (code == 0 && !is_left) {
         code = s_may_overwrite (self, theirs->key, NULL, theirs, &removes);
     }
-    return code == 0 && removes ? s_change (self, theirs, true, 0) : code;
+    return code == 0 && removes ? s_change (self, theirs, true, 0, theirs) : code;
 }
 
 // Take the next key of either side, or of both if it is the same. *more is false at the end.
@@ -305,7 +313,8 @@ int mirror_copy (mirror_t *self)
     self->leases.lost = false;
     code = code ? code : mirror_cursor_peek (&here, &first);
     code = code ? code
-                : mirror_revisions_secure (&self->revisions, self->caller, self->to, here.revision);
+                : mirror_revisions_secure (&self->revisions, self->to, here.revision, self->refusal,
+                                           sizeof self->refusal);
     if (code == 0 && self->db) {
         code = mirror_leases_take_snapshot (&self->leases);
     }
@@ -372,7 +381,8 @@ static int s_take_event (mirror_t *self, const Mvccpb__Event *event)
     } else if (!mirror_batch_find (&self->batch, event->kv->key)) {
         code = s_is_left_to_lease (self, event->kv->key, &is_left);
     }
-    return code != 0 || is_left ? code : s_change (self, event->kv, s_is_removal (event), lease);
+    return code != 0 || is_left ? code
+                                : s_change (self, event->kv, s_is_removal (event), lease, NULL);
 }
 
 // Add the answer's next revision to the batch, unless *is_full becomes true.
@@ -499,7 +509,6 @@ int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revisi
         *equal = self->seen != 0 && !self->leases.lost;
         return 0;
     }
-    const uint64_t now_ms = service_now_ms ();
     code = s_source_revision (self, revision);
     if (code == 0) {
         *equal = self->seen >= *revision;
@@ -509,10 +518,6 @@ int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revisi
         } else if (!*equal && thorough && self->seen != 0) {
             code = s_is_unchanged (self, *revision, equal);
         }
-    }
-    if (*equal) {
-        self->equal_ms = now_ms;
-        self->equal_changes = self->changes;
     }
     return code ? code
                 : mirror_leases_revoke (&self->leases, *revision, *equal ? *revision : self->seen);

@@ -19,9 +19,9 @@
 #include "dtkv/service/etcd/mirror_record.h"
 #include "dtkv/service/etcd/mirror_revision.h"
 
-enum { MIRROR_NAMED_MAX = 20 }; // Keys that get a warning, for each outcome.
+enum { MIRROR_NAMED_MAX = 20 }; // Keys that get a warning.
 
-// Followed changes of keys that others had changed at the destination.
+// Changes that were not made, because others had changed their keys at the destination.
 typedef struct {
     uint64_t count;
     uint64_t named[MIRROR_NAMED_MAX]; // Hashes of the keys that were reported.
@@ -49,15 +49,16 @@ typedef struct {
     mirror_witness_t witness;
     mirror_receipt_t receipt;
     bool is_in_doubt; // The receipt has failed, and no copy has been completed since.
-    bool replaces;    // The next copy overwrites what others have written, and then clears this.
+    bool replaces;    // The next copy overwrites what was there at the start, and then clears this.
+    bool opens;       // The destination may lack the authentication that the source has.
+    int64_t replaced; // The destination's revision at the start. Later writes are never replaced.
     bool has_import;  // The destination has the method Move/Import.
     bool has_orphan; // A key was taken without its lease, which had ended. Its removal comes later.
-    mirror_conflicts_t overwritten, withheld; // The change was made; or it was not.
-    Etcdserverpb__WatchResponse *answer;      // Owned: the one that is being taken, or NULL.
-    size_t answer_at;                         // Its next event.
-    int64_t taken;                        // All up to this revision is over there or in the batch.
-    uint64_t equal_ms;                    // When both sides were last found equal.
-    uint64_t equal_changes, seen_changes; // `changes` at that time, and at `seen`.
+    mirror_conflicts_t withheld;
+    Etcdserverpb__WatchResponse *answer; // Owned: the one that is being taken, or NULL.
+    size_t answer_at;                    // Its next event.
+    int64_t taken;                       // All up to this revision is over there or in the batch.
+    uint64_t seen_changes;               // `changes` at `seen`.
     uint64_t higher;    // The keys that the last copy left with a higher version than the source's.
     uint64_t kept;      // The keys that the last copy left as others had written them.
     int64_t seen;       // all up to this revision is over there; 0: it has to be copied
@@ -69,7 +70,7 @@ typedef struct {
 
 // Before anything is copied, find out what the destination can do, and note what it would refuse. Fails
 // with ETCD_REMOTE_EXHAUSTED if something is over a limit there, and with ETCD_REMOTE_PRECONDITION if it has
-// keys that may not be replaced. As mirror_copy.
+// keys that may not be replaced, or would lose the versions or the authentication. As mirror_copy.
 int mirror_prepare (mirror_t *self);
 
 // Make the other side as this one is. Returns 0, or gRPC's code, and mirror_error says why. Ends early, with 0 and

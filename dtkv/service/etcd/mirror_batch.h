@@ -37,9 +37,8 @@ typedef struct {
     int64_t guard;   // The mod_revision that the key is to have before; 0 if it is to be absent.
     mirror_change_state_t state;
     bool remove;
-    bool recreates;  // The key was removed before this put.
-    bool is_hot;     // It has replaced an earlier change of its key.
-    bool overwrites; // The guard is that of another program's write.
+    bool recreates; // The key was removed before this put.
+    bool is_hot;    // It has replaced an earlier change of its key.
 } mirror_change_t;
 
 // A zeroed one is empty.

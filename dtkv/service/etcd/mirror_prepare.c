@@ -232,7 +232,9 @@ static int s_check_room (mirror_t *mirror)
     if (code != 0) {
         return code;
     }
-    int64_t count = ((const Etcdserverpb__RangeResponse *) etcd_remote_answer (mirror->to))->count;
+    const Etcdserverpb__RangeResponse *answer = etcd_remote_answer (mirror->to);
+    const int64_t count = answer->count;
+    mirror->replaced = answer->header->revision;
     if (count > 0 && !mirror->replaces) {
         snprintf (mirror->refusal, sizeof mirror->refusal,
                   "the destination has %" PRId64
@@ -244,29 +246,41 @@ static int s_check_room (mirror_t *mirror)
     return 0;
 }
 
-// The number of the source's users. A source that denies the question has at least one.
-static size_t s_count_users (etcd_remote_t *from)
+// Every version of etcd refuses a login with FAILED_PRECONDITION while authentication is disabled.
+// Authentication needs a user, so most servers are spared the failed login in their logs.
+static int s_has_auth (etcd_remote_t *etcd, bool *has_auth)
 {
-    Etcdserverpb__AuthUserListRequest request = ETCDSERVERPB__AUTH_USER_LIST_REQUEST__INIT;
-    const int code = etcd_remote_call (from, &request.base);
-    if (code != 0) {
-        return code == ETCD_REMOTE_DENIED;
+    Etcdserverpb__AuthUserListRequest list = ETCDSERVERPB__AUTH_USER_LIST_REQUEST__INIT;
+    int code = etcd_remote_call (etcd, &list.base);
+    *has_auth = false;
+    if (code == 0 &&
+        ((const Etcdserverpb__AuthUserListResponse *) etcd_remote_answer (etcd))->n_users == 0) {
+        return 0;
     }
-    return ((const Etcdserverpb__AuthUserListResponse *) etcd_remote_answer (from))->n_users;
+    Etcdserverpb__AuthenticateRequest login = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
+    login.name = login.password = "dtctl import-etcd";
+    code = etcd_remote_call (etcd, &login.base);
+    *has_auth = code == ETCD_REMOTE_INVALID;
+    return *has_auth || code == ETCD_REMOTE_PRECONDITION ? 0 : code;
 }
 
 // etcd's API does not reveal passwords, so users cannot be copied.
-static void s_mention_users (const mirror_t *mirror)
+static int s_check_auth (mirror_t *mirror)
 {
-    if (mirror->db ? mirror->db->users + mirror->db->roles > 0 : s_count_users (mirror->from) > 0) {
-        service_note (mirror->caller,
-                      "warning: the source's users and roles are not copied. Create "
-                      "them at the destination with etcdctl user and etcdctl role, and then run "
-                      "etcdctl auth enable there");
+    bool is_needed = mirror->db && mirror->db->has_auth, has_auth = false;
+    int code = mirror->db ? 0 : s_has_auth (mirror->from, &is_needed);
+    code = code || !is_needed ? code : s_has_auth (mirror->to, &has_auth);
+    if (code != 0 || !is_needed || has_auth) {
+        return code;
     }
+    snprintf (mirror->refusal, sizeof mirror->refusal,
+              "the source has authentication enabled, but the destination would serve the keys "
+              "without it. Users and roles are not copied, so create them there, run etcdctl auth "
+              "enable, and put root:PASSWORD@ before the address in --to. Or give --without-auth");
+    return ETCD_REMOTE_PRECONDITION;
 }
 
-// Find out whether the destination takes the keys' versions, and warn if it does not.
+// Find out whether the destination takes the keys' versions.
 static int s_check_versions (mirror_t *mirror)
 {
     const char *why = mirror->revisions.has_move
@@ -279,11 +293,15 @@ static int s_check_versions (mirror_t *mirror)
         }
         why = etcd_remote_error (mirror->to);
     }
-    service_note (mirror->caller,
-                  "warning: the destination cannot keep the keys' versions, so they "
-                  "may go back, and a program that draws ids from a version would repeat ids. %s",
-                  why);
-    return 0;
+    if (mirror->revisions.renumbers) {
+        return 0;
+    }
+    snprintf (mirror->refusal, sizeof mirror->refusal,
+              "the destination cannot keep the keys' versions, so they may go back, and a program "
+              "that draws ids from a version would repeat ids. %s. If no program relies on "
+              "versions, give --renumber, and restart all programs when you switch them over",
+              why);
+    return ETCD_REMOTE_PRECONDITION;
 }
 
 int mirror_prepare (mirror_t *self)
@@ -294,8 +312,5 @@ int mirror_prepare (mirror_t *self)
     code = code ? code : s_find_move (self->to, &self->revisions.has_move);
     code = code || !self->revisions.has_move ? code : s_check_limits (self);
     code = code ? code : s_check_versions (self);
-    if (code == 0) {
-        s_mention_users (self);
-    }
-    return code;
+    return code || self->opens ? code : s_check_auth (self);
 }

@@ -13,8 +13,11 @@ typedef enum {
     MIRROR_ENTRY_ABSENT,  // The mirror has deleted the key, or has never written it.
     MIRROR_ENTRY_PRESENT, // The mirror has written `value` and `lease`.
     MIRROR_ENTRY_LEFT, // Like PRESENT, but the key has expired at the source and was left to its lease.
-    MIRROR_ENTRY_UNSURE, // A write was sent, but was not confirmed.
+    // A write of `value` was sent, but was not confirmed. `mod_revision` is the key's before that write.
+    MIRROR_ENTRY_UNSURE,
 } mirror_entry_state_t;
+
+#define MIRROR_GONE UINT64_MAX // The `value` of a removal that was not confirmed.
 
 typedef struct {
     uint64_t key[2], value; // Hashes.

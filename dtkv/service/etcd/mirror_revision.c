@@ -1,6 +1,7 @@
 #include "dtkv/service/etcd/mirror_revision.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "dtkv/etcd/proto/dongtingpb.pb-c.h"
@@ -23,35 +24,27 @@ static int s_raise (etcd_remote_t *to, int64_t revision)
     return etcd_remote_call (to, &request.base);
 }
 
-static void s_warn (const mirror_revisions_t *self, service_caller_t *caller, int64_t source,
-                    int64_t wanted, bool is_denied)
+static void s_write_remedy (const mirror_revisions_t *self, int64_t wanted, bool is_denied,
+                            dt_buffer_t *out)
 {
-    service_note (caller,
-                  "warning: the destination cannot raise its revision above the "
-                  "source's (%" PRId64 "), so programs that remember a revision would miss "
-                  "changes there. Restart them all when you switch over",
-                  source);
     if (is_denied) {
-        service_note (caller,
-                      "to avoid that, ask an administrator to run dtctl raise-index "
-                      "%" PRId64 " (with the gateway's --group, if it has one), and then repeat "
-                      "this command with --replace, before any program "
-                      "writes to the destination. The gateway's key lacks the permission admin",
-                      wanted);
+        dt_buffer_printf (out,
+                          "The gateway's key lacks the permission admin, so have an administrator "
+                          "run dtctl raise-index %" PRId64 " (with the gateway's --group, if it "
+                          "has one)",
+                          wanted);
     } else if (self->has_move) {
-        service_note (caller, "to avoid that, upgrade all nodes, and keep the gateway's "
-                              "directory in the gateway's group");
+        dt_buffer_printf (out, "Upgrade all nodes");
     } else {
-        service_note (caller,
-                      "to avoid that, upgrade a Dongting destination, or restore an "
-                      "etcd destination with etcdutl snapshot restore --bump-revision %" PRId64
-                      " --mark-compacted",
-                      wanted);
+        dt_buffer_printf (out,
+                          "Upgrade a Dongting destination, or restore an etcd destination with "
+                          "etcdutl snapshot restore --bump-revision %" PRId64 " --mark-compacted",
+                          wanted);
     }
 }
 
-int mirror_revisions_secure (mirror_revisions_t *self, service_caller_t *caller, etcd_remote_t *to,
-                             int64_t source)
+int mirror_revisions_secure (mirror_revisions_t *self, etcd_remote_t *to, int64_t source,
+                             char *refusal, size_t refusal_bytes)
 {
     if (!mirror_revisions_are_due (self, source)) {
         return 0;
@@ -71,11 +64,18 @@ int mirror_revisions_secure (mirror_revisions_t *self, service_caller_t *caller,
     if (code != 0 && code != ETCD_REMOTE_UNIMPLEMENTED && !is_denied) {
         return code;
     }
-    if (is_compacted) {
-        self->floor = floor;
-    } else {
-        self->is_unable = true;
-        s_warn (self, caller, source, wanted, is_denied);
+    self->floor = is_compacted ? floor : self->floor;
+    self->is_unable = !is_compacted && self->renumbers;
+    if (is_compacted || self->renumbers) {
+        return 0;
     }
-    return 0;
+    dt_buffer_t remedy = {0};
+    s_write_remedy (self, wanted, is_denied, &remedy);
+    snprintf (refusal, refusal_bytes,
+              "the destination cannot raise its revision above the source's (%" PRId64 "), so "
+              "programs that remember a revision would miss changes there. %.*s, and repeat this "
+              "command. Or give --renumber, and restart all programs when you switch them over",
+              source, (int) remedy.bytes, (const char *) remedy.data);
+    dt_buffer_deinit (&remedy);
+    return ETCD_REMOTE_PRECONDITION;
 }

@@ -16,7 +16,8 @@ enum {
 typedef struct {
     int64_t floor;  // The destination has compacted all revisions below this one.
     bool has_move;  // The destination has the service Move. The caller sets this.
-    bool is_unable; // The destination cannot raise its revision. The user has been warned.
+    bool renumbers; // The user accepts lower revisions and versions. The caller sets this too.
+    bool is_unable; // The destination cannot raise its revision, and `renumbers` is set.
 } mirror_revisions_t;
 
 // Whether mirror_revisions_secure has work to do for this revision of the source.
@@ -32,9 +33,9 @@ static inline bool mirror_revisions_is_low (const mirror_revisions_t *self, int6
     return !self->is_unable && mod_revision - MIRROR_MARGIN_MIN < source;
 }
 
-// Raise the destination's revision, unless it is far enough ahead already. A destination that cannot
-// do so causes a warning, and is not a failure. Returns gRPC's code.
-int mirror_revisions_secure (mirror_revisions_t *self, service_caller_t *caller, etcd_remote_t *to,
-                             int64_t source);
+// Raise the destination's revision, unless it is far enough ahead already. Returns gRPC's code. That is
+// ETCD_REMOTE_PRECONDITION if the destination cannot do so and `renumbers` is not set; `refusal` says why.
+int mirror_revisions_secure (mirror_revisions_t *self, etcd_remote_t *to, int64_t source,
+                             char *refusal, size_t refusal_bytes);
 
 #endif // MIRROR_REVISION_H

@@ -7,11 +7,7 @@
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/service_retry.h"
 
-enum {
-    S_FRESH_MS = 3000,     // A change is fresh for so long after both sides were equal,
-    S_FRESH_CHANGES = 100, // unless so many have come since.
-    S_NO_REVISION = 1,     // No key has this one, because it is that of an empty store.
-};
+enum { S_NO_REVISION = 1 }; // No key has this one, because it is that of an empty store.
 
 int64_t mirror_version (const mirror_t *self, const Mvccpb__KeyValue *kv)
 {
@@ -30,9 +26,9 @@ void mirror_remember (mirror_t *self, ProtobufCBinaryData key, mirror_entry_stat
     entry->grants = self->leases.grants;
 }
 
-static void s_name_once (mirror_t *self, mirror_conflicts_t *conflicts, ProtobufCBinaryData key,
-                         const char *outcome)
+static void s_name_once (mirror_t *self, ProtobufCBinaryData key)
 {
+    mirror_conflicts_t *conflicts = &self->withheld;
     const uint64_t hash = mirror_record_hash (&self->record, key);
     bool is_due = conflicts->named_count < MIRROR_NAMED_MAX;
     for (size_t i = 0; is_due && i < conflicts->named_count; i++) {
@@ -41,10 +37,11 @@ static void s_name_once (mirror_t *self, mirror_conflicts_t *conflicts, Protobuf
     conflicts->count++;
     if (is_due) {
         conflicts->named[conflicts->named_count++] = hash;
-        service_note (self->caller, "warning: the key %s was changed at the destination, and %s%s",
-                      mirror_key_text (key).text, outcome,
-                      conflicts->named_count == MIRROR_NAMED_MAX ? "; further keys are only counted"
-                                                                 : "");
+        service_note (
+            self->caller,
+            "the key %s was changed on both sides, and is kept as the destination has it%s",
+            mirror_key_text (key).text,
+            conflicts->named_count == MIRROR_NAMED_MAX ? "; further keys are only counted" : "");
     }
 }
 
@@ -58,17 +55,6 @@ static void s_settle (mirror_t *self, mirror_change_t *item, int64_t revision)
     mirror_remember (self, item->key, item->remove ? MIRROR_ENTRY_ABSENT : MIRROR_ENTRY_PRESENT,
                      item->remove ? NULL : &kv);
     item->state = MIRROR_CHANGE_SETTLED;
-    if (item->overwrites) {
-        s_name_once (self, &self->overwritten, item->key,
-                     "a change of the source has overwritten it");
-    }
-}
-
-static bool s_is_fresh (const mirror_t *self)
-{
-    return service_now_ms () < self->equal_ms + S_FRESH_MS &&
-           self->changes < self->equal_changes + S_FRESH_CHANGES &&
-           !self->caller->is_interrupted ();
 }
 
 static bool s_has_content (const mirror_change_t *item, const Mvccpb__KeyValue *theirs)
@@ -101,11 +87,9 @@ static void s_judge (void *context, mirror_change_t *item, const Mvccpb__KeyValu
         self->receipt.needed = self->receipt.revision;
         return;
     }
-    item->overwrites = s_is_fresh (self);
-    if (!item->overwrites && !has_content) {
+    if (!has_content) {
         s_settle (self, item, S_NO_REVISION);
-        s_name_once (self, &self->withheld, item->key,
-                     "is kept as it is there, because the source's change may be older");
+        s_name_once (self, item->key);
     }
 }
 
@@ -133,16 +117,17 @@ static int s_write_due (mirror_t *self, bool is_guarded)
     return 0;
 }
 
-// Without guards, the keys are read just before they are written. A copy has done that already.
+// Without guards, the keys are read just before they are written.
 static int s_write_all (mirror_t *self, bool is_guarded)
 {
     mirror_batch_t *batch = &self->batch;
     for (mirror_change_t *item = batch->items; item < batch->items + batch->count; item++) {
         const mirror_entry_t *entry = mirror_record_entry (&self->record, item->key);
-        item->guard = entry->state == MIRROR_ENTRY_ABSENT ? 0 : entry->mod_revision;
+        if (self->seen != 0) { // A copy has read the guard.
+            item->guard = entry->state == MIRROR_ENTRY_ABSENT ? 0 : entry->mod_revision;
+        }
         if (item->state != MIRROR_CHANGE_SETTLED) {
-            item->state =
-                is_guarded || self->seen == 0 ? MIRROR_CHANGE_DUE : MIRROR_CHANGE_DISPUTED;
+            item->state = is_guarded ? MIRROR_CHANGE_DUE : MIRROR_CHANGE_DISPUTED;
         }
     }
     batch->is_sent = true;
@@ -183,7 +168,7 @@ static void s_name_largest (mirror_t *self)
 int mirror_write (mirror_t *self)
 {
     mirror_batch_t *batch = &self->batch;
-    const bool is_guarded = self->seen != 0 && !batch->lacks_guards;
+    const bool is_guarded = !batch->lacks_guards;
     int code = batch->count > 0 ? s_write_all (self, is_guarded) : 0;
     if (s_is_too_large (self, code) && batch->count == 1 && is_guarded) {
         code = s_write_all (self, false); // The value leaves no space for its guard.
@@ -211,8 +196,13 @@ void mirror_abandon (mirror_t *self)
 {
     mirror_batch_t *batch = &self->batch;
     for (size_t i = 0; batch->is_sent && i < batch->count; i++) {
-        if (batch->items[i].state <= MIRROR_CHANGE_WRITTEN) {
-            mirror_remember (self, batch->items[i].key, MIRROR_ENTRY_UNSURE, NULL);
+        const mirror_change_t *item = &batch->items[i];
+        if (item->state <= MIRROR_CHANGE_WRITTEN) {
+            const Mvccpb__KeyValue sent = {.value = item->value, .mod_revision = item->guard};
+            mirror_remember (self, item->key, MIRROR_ENTRY_UNSURE, &sent);
+            if (item->remove) {
+                mirror_record_entry (&self->record, item->key)->value = MIRROR_GONE;
+            }
         }
     }
     self->taken = self->seen;

@@ -1,8 +1,8 @@
 // mirror_write - brings a mirror's batch to the destination, and settles conflicts with other writers.
 //
-// A followed change is guarded: it is made only if the key is as the mirror last wrote it. So a request
-// may be repeated, or arrive late. The two sides have no common clock, so a key that a program has changed
-// at the destination is overwritten only if the source's change is known to be fresh (ADR 0162).
+// A change is guarded: it is made only if the key is as the mirror last wrote or read it. So a request may
+// be repeated, or arrive late. The two sides have no common clock, so nobody knows which of two writes came
+// first, and a key that a program has changed at the destination stays as it is.
 
 #ifndef MIRROR_WRITE_H
 #define MIRROR_WRITE_H
