@@ -50,7 +50,12 @@ typedef struct {
     etcd_compactor_t compactor;
     etcd_gateway_t *gateway;
     etcd_guard_t *guard;
-    int signal; // that asks it to stop; 0: none yet
+    bool had_auth;       // A former cluster had authentication enabled.
+    bool needs_login;    // Only because other machines can connect.
+    bool is_judged;      // The first reading of the users has let the gateway start.
+    bool has_asked;      // Whether its directory is in another group.
+    uint32_t root_group; // That group, or 0.
+    int signal;          // that asks it to stop; 0: none yet
 } dtetcd_t;
 
 static void s_on_signal (tcp_source_t *source, uint32_t events)
@@ -99,14 +104,59 @@ static int s_read_certificates (dtetcd_t *self)
     return rc;
 }
 
-// The first request may already need the limits. Clients that connect meanwhile wait in the backlog.
-static void s_raise_limits (dtetcd_t *self)
+// The first request may already need the limits, and the users may forbid the start. Clients that connect
+// meanwhile wait in the backlog.
+static void s_wait_for_cluster (dtetcd_t *self)
 {
     etcd_limits_start (&self->limits, self->store, &self->options.limits);
+    const etcd_users_cache_t *users = etcd_guard_cache (self->guard);
     const int64_t end_ms = tcp_loop_now_ms (self->loop) + LIMITS_MS;
-    while (!self->limits.is_settled && !self->signal && tcp_loop_now_ms (self->loop) < end_ms) {
+    while (!(self->limits.is_settled && etcd_users_cache_is_fresh (users)) && !self->signal &&
+           tcp_loop_now_ms (self->loop) < end_ms) {
         tcp_loop_turn (self->loop, 10);
     }
+}
+
+// End a start that could serve nobody. Until the cluster answers, and if the users change for the worse
+// later on, the guard refuses the requests instead.
+static int s_judge_start (dtetcd_t *self)
+{
+    const etcd_users_cache_t *users = etcd_guard_cache (self->guard);
+    if (self->is_judged || !etcd_users_cache_is_fresh (users)) {
+        return 0;
+    }
+    self->is_judged = true;
+    const etcd_users_t *table = etcd_users_cache_table (users);
+    if (etcd_users_cache_state (users) == ETCD_USERS_HIDDEN) {
+        dt_log_error (&self->env, s_part, "cannot start without permission to read etcd's users");
+        return DT_ERR_DENIED;
+    }
+    if (self->needs_login && table && !etcd_users_are_enabled (table)) {
+        dt_log_error (
+            &self->env, s_part,
+            "insecure: anyone who can connect to %s could read and change all keys. Run etcdctl "
+            "auth enable at a gateway on 127.0.0.1 first, or require client certificates "
+            "(https://, --cert, --cert-key, --client-ca). If you trust everyone on the network, "
+            "give --insecure yes instead",
+            self->options.listen);
+        return DT_ERR_USAGE;
+    }
+    return 0;
+}
+
+static bool s_requires_auth (dtetcd_t *self, const dtetcd_listen_t *listen)
+{
+    if (self->had_auth || strcmp (self->options.auth, "required") == 0) {
+        return true;
+    }
+    self->needs_login = listen->is_exposed && strcmp (self->options.insecure, "yes") != 0;
+    if (listen->is_exposed && !self->needs_login) {
+        dt_log_info (&self->env, s_part,
+                     "anyone who can connect to %s has full access while authentication is "
+                     "disabled, because --insecure is yes",
+                     self->options.listen);
+    }
+    return self->needs_login;
 }
 
 // Create everything that knows of the cluster. After s_close, this can be done again.
@@ -133,8 +183,7 @@ static int s_open (dtetcd_t *self)
         dt_log_error (&self->env, s_part, "cannot connect to the cluster: %s", why);
         return DT_ERR_INVALID;
     }
-    self->guard =
-        etcd_guard_new (&self->env, self->store, strcmp (self->options.auth, "required") == 0);
+    self->guard = etcd_guard_new (&self->env, self->store, s_requires_auth (self, &listen));
     const etcd_service_t service = {.loop = self->loop,
                                     .store = self->store,
                                     .gate = etcd_guard_gate (self->guard),
@@ -144,8 +193,9 @@ static int s_open (dtetcd_t *self)
     self->gateway = etcd_gateway_new (&self->env, &service, s_tables);
     rc = s_read_certificates (self);
     if (rc == 0) {
-        s_raise_limits (self);
+        s_wait_for_cluster (self);
         etcd_compactor_start (&self->compactor, self->store, &self->options.retention, &self->env);
+        rc = s_judge_start (self);
     }
     for (size_t i = 0; rc == 0 && i < listen.count; i++) {
         rc = etcd_gateway_listen (self->gateway, listen.sockets[i], listen.secure[i], false);
@@ -191,43 +241,50 @@ static int s_follow_cluster (dtetcd_t *self)
     dt_log_warn (&self->env, s_part,
                  "the cluster was created again or restored from a backup; disconnecting all "
                  "clients and starting again");
-    if (etcd_users_cache_was_enabled (etcd_guard_cache (self->guard)) &&
-        strcmp (self->options.auth, "required") != 0) {
-        dt_log_warn (&self->env, s_part,
-                     "authentication was enabled in the former cluster; unless it is enabled in "
-                     "this one too, every client is now served without a login; check with etcdctl "
-                     "user list, and use --auth required to refuse such clients");
-    }
+    // The backup may be older than `etcdctl auth enable`.
+    self->had_auth =
+        etcd_users_cache_was_enabled (etcd_guard_cache (self->guard)) || self->had_auth;
     s_close (self);
     return s_open (self);
 }
 
-// Report keys that are in another group than the leases. False: none are known to be.
-static bool s_report_other_group (dtetcd_t *self)
+static void s_on_root (void *user, const dt_result_t *result)
 {
-    uint32_t group = etcd_store_other_group (self->store);
-    if (group != 0) {
-        dt_log_error (&self->env, s_part,
-                      "the directory %s is in group %" PRIu32
-                      ", but leases are kept in %s%s, so keys cannot be attached to "
-                      "leases, and the etcd users of that group do not apply; move the directory "
-                      "back with dtctl move-subtree",
-                      self->options.root, group,
-                      self->options.group_id ? "group " : "the first group", self->options.group);
+    dtetcd_t *self = user;
+    self->root_group = result->index > 0 ? result->group : 0;
+    self->has_asked = result->index > 0;
+}
+
+// Keys in another group than the leases would have that group's revisions, too.
+static int s_check_group (dtetcd_t *self)
+{
+    if (!self->has_asked && etcd_store_other_group (self->store) != 0) {
+        self->has_asked = true;
+        ETCD_STORE_ASK (self->store, s_on_root, self, dt_client_get_async,
+                        etcd_store_root (self->store), NULL);
     }
-    return group != 0;
+    if (self->root_group == 0) {
+        return 0;
+    }
+    dt_log_error (
+        &self->env, s_part,
+        "the directory %s is in group %" PRIu32 ", but leases and users are kept in %s%s; "
+        "run dtctl untrack %s, and move the directory back with dtctl move-subtree",
+        self->options.root, self->root_group, self->options.group_id ? "group " : "the first group",
+        self->options.group, self->options.root);
+    return DT_ERR_USAGE;
 }
 
 static int s_serve (dtetcd_t *self)
 {
-    bool reported = false;
     while (!self->signal) {
         tcp_loop_turn (self->loop, TURN_MS);
-        const int rc = s_follow_cluster (self);
+        int rc = s_follow_cluster (self);
+        rc = rc ? rc : s_judge_start (self);
+        rc = rc ? rc : s_check_group (self);
         if (rc != 0) {
             return rc;
         }
-        reported = reported || s_report_other_group (self);
         if (self->signal == SIGHUP) { // Renewed certificates are used without it.
             self->signal = 0;
         }

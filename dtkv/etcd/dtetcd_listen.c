@@ -98,38 +98,17 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
     return rc;
 }
 
-// Who may do everything is said loudly, unless it was meant [dtkv/node/node_keys.c says it of nodes].
-static int s_check_exposed (const dtetcd_listen_t *self, const dtetcd_options_t *options,
-                            const dt_env_t *env)
+static bool s_is_exposed (const dtetcd_listen_t *self, const dtetcd_options_t *options)
 {
     bool exposed = false;
     for (size_t i = 0; i < self->count; i++) {
         bool guarded = self->secure[i] && *options->client_ca;
         exposed = exposed || (!guarded && !dtetcd_url_is_near (self->sockets[i]));
     }
-    if (!exposed || strcmp (options->auth, "required") == 0) {
-        return 0;
-    }
-    if (strcmp (options->insecure, "no") == 0) {
-        dt_log_error (
-            env, s_part,
-            "insecure: anyone who can connect to %s could read and change all keys. To require "
-            "client certificates, listen on an https:// URL and give --cert, --cert-key and "
-            "--client-ca. If you trust everyone on the network, give --insecure yes instead",
-            options->listen);
-        return DT_ERR_USAGE;
-    }
-    bool meant = strcmp (options->insecure, "yes") == 0;
-    dt_log (env, meant ? DT_LOG_INFO : DT_LOG_WARN, s_part,
-            meant ? "anyone who can connect to %s has full access, because --insecure is yes"
-                  : "ANYONE WHO CAN CONNECT TO %s CAN READ AND CHANGE ALL KEYS. Require client "
-                    "certificates (https://..., --cert, --cert-key, --client-ca), or confirm that "
-                    "you trust everyone on the network (--insecure yes)",
-            options->listen);
-    return 0;
+    return exposed;
 }
 
-// An operator who gives --client-ca believes that clients are checked.
+// An operator who gives a certificate believes that the clients' connections use it.
 static int s_check_tls_is_used (const dtetcd_listen_t *self, const dtetcd_options_t *options,
                                 const dt_env_t *env)
 {
@@ -144,10 +123,11 @@ static int s_check_tls_is_used (const dtetcd_listen_t *self, const dtetcd_option
                       "asked for a certificate");
         return DT_ERR_USAGE;
     }
-    if (*options->cert) {
-        dt_log_warn (
-            env, s_part,
-            "cert: no URL in --listen begins with https://, so clients connect without TLS");
+    if (*options->cert && !strcasestr (options->listen_metrics, "https://")) {
+        dt_log_error (env, s_part,
+                      "cert: no URL in --listen begins with https://, so clients would connect "
+                      "without TLS; use https://, or leave out --cert and --cert-key");
+        return DT_ERR_USAGE;
     }
     return 0;
 }
@@ -184,7 +164,7 @@ int dtetcd_listen (dtetcd_listen_t *self, const dtetcd_options_t *options, const
         rc = DT_ERR_USAGE;
     }
     rc = rc ? rc : s_check_tls_is_used (self, options, env);
-    rc = rc ? rc : s_check_exposed (self, options, env);
+    self->is_exposed = s_is_exposed (self, options);
     if (rc == 0 && *options->advertise) {
         snprintf (self->url, sizeof self->url, "%s", options->advertise);
     } else if (rc == 0) {

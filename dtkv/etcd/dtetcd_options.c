@@ -238,7 +238,7 @@ static int s_check (dtetcd_options_t *self)
     }
     if (strcmp (self->insecure, "warn") != 0 && strcmp (self->insecure, "no") != 0 &&
         strcmp (self->insecure, "yes") != 0) {
-        return s_complain ("insecure must be warn, no or yes, not '%.60s'", self->insecure);
+        return s_complain ("insecure must be no or yes, not '%.60s'", self->insecure);
     }
     if (!etcd_version_parse (&self->reported, self->etcd_version)) {
         return s_complain ("etcd-version must be three numbers such as " ETCD_VERSION
@@ -307,7 +307,7 @@ void dtetcd_options_help (void)
     printf (
         "\nexamples:\n"
         "  dtetcd\n"
-        "  dtetcd --endpoint tcp://db1:9332,tcp://db2:9332 --listen http://10.0.0.7:2379\n"
+        "  dtetcd --endpoint tcp://db1:9332,tcp://db2:9332 --key gateway.key\n"
         "  dtetcd --listen https://0.0.0.0:2379 --cert db1.pem --cert-key db1-key.pem --client-ca "
         "ca.pem\n"
         "\nexit codes: 0 stopped, 1 failed, 2 wrong arguments or settings, 10 address in use\n");

@@ -40,11 +40,11 @@
        "File with CA certificates. If set, clients must present a certificate signed by one of "   \
        "them.")                                                                                    \
     X (auth, "auth", "optional",                                                                   \
-       "optional: serve all clients until `etcdctl auth enable` is run; required: refuse clients " \
-       "unless etcd's authentication is enabled.")                                                 \
-    X (insecure, "insecure", "warn",                                                               \
-       "What to do if other machines can use the gateway without authentication. warn: log a "     \
-       "warning; no: refuse to start; yes: start without a warning.")                              \
+       "optional: serve clients without a login until `etcdctl auth enable` is run, as far as "    \
+       "`insecure` allows; required: refuse clients unless etcd's authentication is enabled.")     \
+    X (insecure, "insecure", "no",                                                                 \
+       "no: if other machines can connect without a client certificate, clients must log in. "     \
+       "yes: they need not while etcd's authentication is disabled. warn: the same as no.")        \
     X (etcd_version, "etcd-version", ETCD_VERSION,                                                 \
        "Version of etcd to report to clients, 3.4.0 or later. It does not change which calls are " \
        "served.")                                                                                  \

@@ -99,7 +99,7 @@ NEED_A_NODE = """
 access init x.key --cluster cluster.key; access init x.key --open; access add a x.key; access show
 access grant a read k; access revoke a read k; access rm a; access check a read k
 get k; put k v; ls; rm k; rm -ry k; tree; mkdir d; mv k l; incr k; ttl k; cas k --absent v; txn -; batch -
-watch k; watch --list; diff k 1; revert k 1; forget 1; versions k; log k; forget --versions k; raise-index 1
+watch k; watch --list; diff k 1; revert k 1; forget 1; versions k; log k; forget --versions k; raise-index 1; untrack k
 render /dev/stdin:rendered --cache none; exec --env k --cache none -- true
 topic add t; topic add t --partitions 2; topic set t --keep 1d; topic show t; topic list; topic rm t -y
 topic trim t --before 1; publish t v; publish t --producer p; read t; position set t c first; position rm t c

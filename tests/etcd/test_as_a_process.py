@@ -147,26 +147,28 @@ def test_tls_serves_clients_and_its_errors_name_the_cause(workspace: Workspace) 
         )
 
 
-def test_a_directory_that_has_left_the_group_of_the_leases_is_reported(
-    workspace: Workspace,
-) -> None:
+def test_the_directory_stays_in_the_group_of_the_leases(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2")
-    gateway = Gateway(workspace, node.endpoint).start()
+    gateway = Gateway(workspace, node.endpoint, "dtetcd", "--root", "app.etcd").start()
     put = {"key": "aw==", "value": "dg=="}
     lease = gateway.call("/v3/lease/grant", {"TTL": 1000})["ID"]
     gateway.call("/v3/kv/put", {**put, "lease": lease})
     node.ctl("group", "set", "2", "value-bytes-max=1536KiB")
     until(lambda: "value-bytes-max=1536KiB" in gateway.log(), "group 1 has the same limit")
-    ran = node.ctl("move-subtree", "etcd", "--to", "2")
-    check("An etcd gateway has stored its keys here" in ran.text + ran.err, ran.text + ran.err)
-    check_equal(gateway.call("/v3/kv/range", {"key": put["key"]})["kvs"][0]["value"], put["value"])
-    until(lambda: "the directory etcd is in group 2" in gateway.log(), "the gateway reports it")
-    try:
-        refusal = gateway.call("/v3/kv/put", {**put, "lease": lease})
-    except urllib.error.HTTPError as error:
-        refusal = error.read()
-    check("requested lease not found" in str(refusal), str(refusal))
-    node.ctl("move-subtree", "etcd", "--to", "parent")
+    gateway.kill()
+    for command in (
+        ("move-subtree", "app.etcd", "--to", "2"),
+        ("move-subtree", "app", "--to", "2"),
+    ):
+        ran = node.ctl(*command, code=4)
+        check("an etcd gateway keeps its keys in app.etcd" in ran.err, ran.err)
+    node.ctl("untrack", "app.etcd")
+    node.ctl("move-subtree", "app.etcd", "--to", "2")
+    said = lib.run(gateway.arguments(), code=2).err
+    check("the directory app.etcd is in group 2" in said, said)
+    node.ctl("untrack", "app.etcd")
+    node.ctl("move-subtree", "app.etcd", "--to", "parent")
+    gateway.start()
     check("header" in gateway.call("/v3/kv/put", {**put, "lease": lease}), "leases work again")
 
 

@@ -104,7 +104,7 @@ def test_a_history_limit_of_any_node_is_not_overridden(workspace: Workspace) -> 
 def test_a_key_that_may_not_raise_the_limits_logs_the_command(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     guarded = Guarded(workspace, memory_max="400MiB")
-    key = guarded.add("gateway", "all etcd")
+    key = guarded.add("gateway", "all etcd", "read etcd-auth")
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", key).start()
     logged(gateway, "lacks the permission `operate`")
     check_equal(limits(guarded.admin), {})

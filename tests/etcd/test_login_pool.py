@@ -27,7 +27,7 @@ class Setting:
         etcd_lib.program(workspace)
         self.guarded = Guarded(workspace, nodes)
         self.guarded.admin("mkdir", "etcd")
-        own = self.guarded.add("gateway", "read etcd")
+        own = self.guarded.add("gateway", "read etcd", "read etcd-auth")
         self.app = self.guarded.add("app", "all etcd")
         self.gateway = etcd_lib.Gateway(
             workspace, self.guarded.cluster.endpoints, "dtetcd", "--key", own
@@ -99,7 +99,7 @@ def test_a_revoked_key_loses_its_connection_and_its_tokens(workspace: Workspace)
     setting.guarded.admin("access", "grant", "anyone", "all", "etcd")
     watch = setting.send("watch", {"create_request": PUT}, tokens[0]).getresponse()
     check(b'"created":true' in watch.readline(), "the watch begins")
-    setting.guarded.admin("access", "revoke", "app", "key", setting.app)
+    setting.guarded.admin("access", "revoke", "app", "key", setting.app, "--keep-others")
     check(b"invalid auth token" in watch.read(), "the watch ends")
     watch.close()
     until(lambda: setting.count("fd") <= descriptors - 6, "the connection is closed")

@@ -23,7 +23,7 @@ def test_the_token_of_a_principal_is_valid_for_24_hours(workspace: Workspace) ->
     etcd_lib.program(workspace)
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
-    own, ann = (guarded.add(name, "all etcd") for name in ("gateway", "ann"))
+    own, ann = guarded.add("gateway", "all etcd", "read etcd-auth"), guarded.add("ann", "all etcd")
     clock = os.path.join(workspace.path, "clock")
     with fake_host(workspace, FAKE_CLOCK=clock):
         gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
@@ -96,7 +96,7 @@ def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
-    own = guarded.add("gateway", "read etcd")
+    own = guarded.add("gateway", "read etcd", "read etcd-auth")
     writer = guarded.add("writer", "all etcd")
     reader = guarded.add("reader", "read etcd")
     gateways = [
@@ -125,7 +125,7 @@ def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:
     refused(
         "authentication failed, invalid user ID or password", "--user", "writer:guess", "get", "a"
     )
-    refused("dtctl access", "user", "list")
+    refused("permission denied", "role", "add", "r")
 
     # A token opens each gateway with that key, until rights are taken away.
     token = gateways[0].call(
@@ -165,7 +165,7 @@ def test_the_gateway_and_its_logins_follow_new_keys(workspace: Workspace) -> Non
     etcd_lib.program(workspace)
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
-    own = guarded.add("gateway", "read etcd")
+    own = guarded.add("gateway", "read etcd", "read etcd-auth")
     early, late = (guarded.add(name, "all etcd") for name in ("early", "late"))
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
 
@@ -207,7 +207,11 @@ def test_it_stops_while_somebody_logs_in(workspace: Workspace) -> None:
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
     gateway = Gateway(
-        workspace, guarded.cluster.endpoints, "dtetcd", "--key", guarded.add("gateway", "read etcd")
+        workspace,
+        guarded.cluster.endpoints,
+        "dtetcd",
+        "--key",
+        guarded.add("gateway", "read etcd", "read etcd-auth"),
     ).start()
     login = json.dumps({"name": "writer", "password": password(guarded.add("writer", "all etcd"))})
     for node in guarded.cluster.nodes.values():
@@ -228,7 +232,7 @@ def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
     etcd_lib.program(workspace)
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
-    key = guarded.add("gateway", "all etcd")
+    key = guarded.add("gateway", "all etcd", "read etcd-auth")
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", key).start()
     gateway.ctl("put", "a", "1")
 
@@ -236,7 +240,7 @@ def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
         return int(guarded.admin("status", "-o", "json").record()["commit_index"])
 
     guarded.admin("access", "rm", "gateway")
-    check("permission denied" in gateway.ctl("put", "a", "2", code=1).err, "a write is refused")
+    check("permission" in gateway.ctl("put", "a", "2", code=1).err, "a write is refused")
     lib.until(
         lambda: "do not allow this gateway to open a session" in gateway.log(),
         "the log names the cause",
@@ -247,6 +251,7 @@ def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
     check(time.monotonic() - began > 5, "the pauses grow")
     guarded.admin("access", "add", "gateway")
     guarded.admin("access", "grant", "gateway", "all", "etcd")
+    guarded.admin("access", "grant", "gateway", "read", "etcd-auth")
     guarded.admin("access", "add", "gateway", key)
     gateway.ctl("put", "a", "3")
     lib.until(lambda: "a session again" in gateway.log(), "the log says that it is over")
@@ -257,7 +262,9 @@ def test_a_refused_watch_names_the_limit(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
-    own, carol = guarded.add("gateway", "all etcd"), guarded.add("carol", "all etcd")
+    own, carol = guarded.add("gateway", "all etcd", "read etcd-auth"), guarded.add(
+        "carol", "all etcd"
+    )
     guarded.admin("limit", "set", "carol", "watch-bytes", "1KiB")
     lib.until(lambda: row(guarded, "carol", "watch-bytes").get("limit") == 1024, "it is in force")
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
@@ -277,6 +284,7 @@ def test_a_refused_connection_names_the_limit(workspace: Workspace) -> None:
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
     carol = guarded.add("carol", "all etcd")
+    guarded.admin("access", "grant", "carol", "read", "etcd-auth")
     guarded.admin("limit", "set", "carol", "connections", "1")
     held = connect(guarded, carol)
     held.ping()

@@ -113,18 +113,20 @@ def test_a_gateway_outlives_its_node_and_reports_a_lost_quorum(workspace: Worksp
     check_equal(fetch(last.url + "/livez")[0], 503)
 
 
-def test_probes_need_no_permission(workspace: Workspace) -> None:
+def test_probes_need_no_permission_on_the_keys(workspace: Workspace) -> None:
     guarded = Guarded(workspace)
-    key = guarded.add("gateway")
+    key = guarded.add("gateway", "read etcd-auth")
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", key).start()
     check_equal(fetch(gateway.url + "/v3/kv/range", {"key": encode("a")})[0], 403)
     expect(gateway.url + "/livez", (200, "ok\n"))
     expect(gateway.url + "/readyz", (200, "ok\n"))
     expect_metric(gateway, "etcd_server_has_leader", lambda value: value == 1)
-    check("etcd_mvcc_db_total_size_in_bytes" not in samples(gateway), "no size is made up")
     until(lambda: "cannot list this one as a member" in gateway.log(), "the log says what is lost")
+    guarded.admin("access", "revoke", "gateway", "read", "etcd-auth")
+    until(lambda: "etcd_mvcc_db_total_size_in_bytes" not in samples(gateway), "no size is made up")
+    expect(gateway.url + "/livez", (200, "ok\n"))
 
-    key = guarded.add("narrow", "all etcd")
+    key = guarded.add("narrow", "all etcd", "read etcd-auth")
     narrow = Gateway(workspace, guarded.cluster.endpoints, "narrow", "--key", key).start()
     expect_urls(narrow, {1: [narrow.url]})
 
@@ -273,7 +275,7 @@ def test_a_gateway_whose_node_is_demoted_and_removed(workspace: Workspace) -> No
 
 def test_a_gateway_on_all_addresses_gives_one_that_works(workspace: Workspace) -> None:
     gateway = Gateway(workspace, workspace.node().endpoint)
-    gateway.flags = ("--listen", f"http://0.0.0.0:{gateway.port}")
+    gateway.flags = ("--listen", f"http://0.0.0.0:{gateway.port}", "--insecure", "yes")
     gateway.start()
     (url,) = until(lambda: client_urls(gateway).get(1), "the gateway is listed")
     host = urllib.parse.urlsplit(url).hostname

@@ -86,7 +86,12 @@ def test_the_mode_periodic_keeps_its_time_across_restarts(workspace):
 def test_a_compaction_that_is_denied_is_logged(workspace):
     guarded = Guarded(workspace)
     guarded.admin("put", "-p", "etcd.k", "1")
-    flags = ("--key", guarded.add("gateway", "all etcd"), "--auto-compaction-retention", "1ms")
+    flags = (
+        "--key",
+        guarded.add("gateway", "all etcd", "read etcd-auth"),
+        "--auto-compaction-retention",
+        "1ms",
+    )
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", *flags).start()
     until(lambda: "tried again: the gateway's key needs" in gateway.log(), "the cause is logged")
 

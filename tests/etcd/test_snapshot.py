@@ -112,7 +112,7 @@ def test_a_snapshot_is_fetched_as_the_client_reads_it(workspace: Workspace) -> N
 def test_a_snapshot_needs_the_permission_of_a_backup(workspace: Workspace) -> None:
     program(workspace)
     guarded = Guarded(workspace)
-    weak = guarded.add("weak", "all etcd")
+    weak = guarded.add("weak", "all etcd", "read etcd-auth")
     strong = guarded.add("strong", "admin .")
     # With a second endpoint, a gateway has a separate connection to its own node.
     endpoints = f"{guarded.cluster.endpoints},{guarded.cluster.endpoints}"
@@ -128,11 +128,6 @@ def test_a_snapshot_needs_the_permission_of_a_backup(workspace: Workspace) -> No
 def test_a_snapshot_that_could_not_restore_the_keys_is_refused(workspace: Workspace) -> None:
     served = Served(workspace)
     served.put(b"k")
-    served.node.ctl("group", "add", "2")
-    served.node.ctl("group", "set", "2", "value-bytes-max=1536KiB")
-    until(lambda: "value-bytes-max=1536KiB" in served.gateway.log(), "group 1 has the same limit")
-    served.node.ctl("move-subtree", "etcd", "--to", "2")
-    check_refused(served.gateway, "the keys are not in the gateway's group")
     served.node.ctl("topic", "add", "jobs")
     served.node.ctl("publish", "jobs", "x" * 20 * KIB)
     check_refused(served.gateway, "the group has topics")

@@ -414,26 +414,20 @@ def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Works
         "narrow", "all etcd"
     )
     gateway = Gateway(workspace, endpoints, "wide", "--key", wide).start()
-    hidden = Gateway(workspace, endpoints, "hidden", "--key", narrow).start()
-    required = ("--auth", "required")
-    strict = Gateway(workspace, endpoints, "strict", "--key", wide, *required)
-    blind = Gateway(workspace, endpoints, "blind", "--key", narrow, *required)
-    for unready in (strict, blind):
-        unready.answers = lambda url=unready.url: fetch(url + "/livez")[0] == 200  # type: ignore
-        unready.start()
+    blind = Gateway(workspace, endpoints, "blind", "--key", narrow)
+    said = lib.run(blind.arguments(), code=1).err
+    check("dtctl access grant PRINCIPAL all etcd-auth" in said, said)
+    strict = Gateway(workspace, endpoints, "strict", "--key", wide, "--auth", "required")
+    strict.answers = lambda: fetch(strict.url + "/livez")[0] == 200  # type: ignore
+    strict.start()
     expect_unready(strict, "authentication is required but disabled", "authentication is disabled")
-    expect_unready(blind, "the gateway may not read the users", "may not read etcd-auth")
-    check("do not apply" not in blind.log(), "its log does not say that it serves everybody")
-    check("--auth required" in Client(strict).put("a"), "authentication is still disabled")
-    check("--auth required" in Client(strict).error("auth/role/add", name="r"), "nobody takes over")
+    check("requires a login" in Client(strict).put("a"), "authentication is still disabled")
+    check("requires a login" in Client(strict).error("auth/role/add", name="r"), "no takeover")
     root = Client(gateway).enable()
     check_equal(root.at(strict).put("a"), "")
     check_equal(Client(strict).put("a"), NO_USER)
     expect(strict.url + "/readyz", (200, "ok\n"))
     lib.until(lambda: "requests are served again" in strict.log(), "the log says so")
-    check("etcd-auth" in Client(blind).put("a"), "it cannot read the users")
-    check_equal(Client(hidden).put("a"), "", "a gateway with few permissions works as before")
-    lib.until(lambda: "do not apply at this gateway" in hidden.log(), "its log says so")
 
     principal = Client(gateway).log_in("narrow", password(narrow))
     check_equal([principal.put("a"), principal.error("auth/disable")], ["", DENIED])
@@ -442,13 +436,59 @@ def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Works
     guarded.admin("access", "revoke", "wide", "all", "etcd-auth")
     lib.until(lambda: "dtctl access" in root.put("a"), "the gateway refuses root")
     check("dtctl access" in Client(gateway).put("a"), "it also refuses all others")
-    expect_unready(gateway, "the gateway may no longer read the users", "may no longer read")
+    expect_unready(gateway, "the gateway may not read the users", "may not read")
     guarded.admin("access", "grant", "wide", "all", "etcd-auth")
     guarded.admin("put", "etcd-auth", "not a table")
     check("damaged" in Client(gateway).put("a"), "the table is damaged")
     expect_unready(gateway, "the stored users are damaged or too new", "is damaged")
     guarded.admin("rm", "etcd-auth")
     check_equal(Client(gateway).put("a"), "", "removing the key disables authentication")
+
+
+def test_a_gateway_that_other_machines_reach_needs_a_login(workspace: Workspace) -> None:
+    node = workspace.node()
+    local = Gateway(workspace, node.endpoint).start()
+    exposed = Gateway(workspace, node.endpoint, "exposed")
+    exposed.flags = ("--listen", f"http://0.0.0.0:{exposed.port}")
+    for flags in ([], ["--insecure", "warn"]):
+        said = lib.run([*exposed.arguments(), *flags], code=2).err
+        check("auth enable" in said and "--insecure yes" in said, said)
+    said = lib.run(
+        [*local.arguments()[:3], "--listen=127.0.0.1:0", "--cert=c", "--cert-key=k"], code=2
+    )
+    check("clients would connect without TLS" in said.err, said.err)
+    root = Client(local).enable()
+    exposed.start()
+    check_equal([root.at(exposed).put("a"), Client(exposed).put("a")], ["", NO_USER])
+    root.do("auth/disable")
+    check_equal(Client(local).put("a"), "")
+    lib.until(lambda: "requires a login" in Client(exposed).put("a"), "it stays closed")
+
+
+def test_no_restore_revert_import_or_apply_disables_authentication(workspace: Workspace) -> None:
+    node = workspace.node()
+    gateway = Gateway(workspace, node.endpoint, "dtetcd", "--root", "app.etcd").start()
+    backup, files = (os.path.join(workspace.path, name) for name in ("backup", "files"))
+    empty = workspace.file("empty.json", '{"other": 1}')
+    node.ctl("backup", "save", backup + "-empty")
+    Client(gateway).put("k")
+    index = str(node.ctl("status", "-o", "json").record()["applied_index"])
+    Client(gateway).add("ann")
+    node.ctl("backup", "save", backup)
+    node.ctl("export", "app", files)
+    root = Client(gateway).enable()
+    users = node.ctl("get", "app.etcd-auth").out
+    for command, code in (
+        (("revert", "app", index), 4),
+        (("import", files, "--to", "app"), 4),
+        (("apply", empty, "--to", "app", "--prune"), 4),
+        (("backup", "restore", backup, "--yes"), 0),
+        (("backup", "restore", backup + "-empty", "--yes"), 0),
+    ):
+        ran = node.ctl(*command, code=code)
+        check(code == 0 or "authentication off" in ran.err, ran.err)
+        check_equal(node.ctl("get", "app.etcd-auth").out, users, f"after {command}")
+    check_equal([root.put("k"), Client(gateway).put("k")], ["", NO_USER])
 
 
 def test_lost_changes_do_not_disable_authentication(workspace: Workspace) -> None:
@@ -522,7 +562,7 @@ def test_lost_changes_do_not_disable_authentication(workspace: Workspace) -> Non
     check_equal(Client(a).put("k"), "", "it was disabled on purpose")
 
 
-def test_a_gateway_warns_if_a_cluster_with_users_was_replaced(workspace: Workspace) -> None:
+def test_a_gateway_stays_closed_if_a_cluster_with_users_was_replaced(workspace: Workspace) -> None:
     node = workspace.node()
     (gateway,) = gateways(workspace, node.endpoint, 1)
     Client(gateway).enable()
@@ -530,8 +570,9 @@ def test_a_gateway_warns_if_a_cluster_with_users_was_replaced(workspace: Workspa
     shutil.rmtree(node.data_dir)
     node.start()
     lib.until(lambda: gateway.log().count("serves at") == 2, "the gateway starts again")
-    check("was enabled in the former cluster" in gateway.log(), gateway.log())
-    check_equal(Client(gateway).put("k"), "")
+    check("requires a login" in Client(gateway).put("k"), "nobody is let in")
+    root = Client(Gateway(workspace, node.endpoint, "other").start()).enable()
+    check_equal(root.at(gateway).put("k"), "")
 
 
 def test_other_data_under_a_reserved_name_is_left_alone(workspace: Workspace) -> None:
@@ -606,7 +647,7 @@ def test_a_gateway_that_was_paused_shows_no_new_keys_by_old_permissions(
 def test_leases_belong_to_no_principal(workspace: Workspace) -> None:
     guarded = Guarded(workspace, sessions_max=100)
     guarded.admin("mkdir", "etcd")
-    own = guarded.add("gateway", "all etcd")
+    own = guarded.add("gateway", "all etcd", "read etcd-auth")
     (gateway,) = gateways(workspace, guarded.cluster.endpoints, 1, "--key", own)
     anybody = Client(gateway)
     ann, bob, reader = (

@@ -96,7 +96,7 @@ def test_only_the_ipv6_wildcard_listens_on_both_kinds_of_address(workspace: Work
     endpoint = workspace.node().endpoint
     for name, wildcard, has_ipv6 in (("four", "0.0.0.0", False), ("six", "[::]", True)):
         gateway = Gateway(workspace, endpoint, name)
-        gateway.flags = ("--listen", f"http://{wildcard}:{gateway.port}")
+        gateway.flags = ("--listen", f"http://{wildcard}:{gateway.port}", "--insecure", "yes")
         gateway.start()
         served = [serves(host, gateway.port) for host in ("127.0.0.1", "::1")]
         check_equal(served, [True, has_ipv6], f"IPv4 and IPv6 at {wildcard}")

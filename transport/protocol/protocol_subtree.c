@@ -94,7 +94,7 @@ bool protocol_waiting_next (protocol_waiting_t *self, msgpack_slice_t *run)
 
 static void s_check (msgpack_codec_t codec, protocol_subtree_check_t *self)
 {
-    uint32_t rest = msgpack_codec_enter (codec, 10, self->tracked ? 2 : self->enclaves.bytes > 0);
+    uint32_t rest = msgpack_codec_enter (codec, 10, self->enclaves.bytes > 0);
     msgpack_codec_u64 (codec, &self->keys);
     msgpack_codec_u64 (codec, &self->bytes);
     msgpack_codec_u32 (codec, &self->key_bytes_max);
@@ -107,9 +107,6 @@ static void s_check (msgpack_codec_t codec, protocol_subtree_check_t *self)
     msgpack_codec_u64 (codec, &self->disk_free);
     if (msgpack_codec_take (&rest, 1)) {
         msgpack_codec_bin (codec, &self->enclaves);
-    }
-    if (msgpack_codec_take (&rest, 1)) {
-        msgpack_codec_u32 (codec, &self->tracked);
     }
     msgpack_codec_skip (codec, rest, MSGPACK_REQUEST_DEPTH_MAX);
 }

@@ -97,7 +97,6 @@ typedef struct {
     // In the source: its mount points that lead to the target, as bins. In the target: one of those that
     // keeps versions, and has to move back to the source first.
     msgpack_slice_t enclaves;
-    uint32_t tracked; // In the source: the tracked paths at, above or below the path.
 } protocol_subtree_check_t;
 
 static inline bool protocol_subtree_is_running (uint32_t phase)

@@ -17,7 +17,7 @@
     X (cluster) X (status) X (info) X (ping) X (slow) X (usage) X (debug) \
     X (node) X (balance) X (plan) X (catalog) X (members) X (member) X (config) X (transfer_leader) \
     X (level) X (prepare) \
-    X (group) X (mount) X (unmount) X (mounts) X (move_subtree) X (transactions) \
+    X (group) X (mount) X (unmount) X (mounts) X (move_subtree) X (untrack) X (transactions) \
     X (key) X (access) X (team) X (audit) X (quota) X (limit) X (token) \
     X (help) X (version) X (shell) X (completion) X (complete)
 // clang-format on

@@ -11,6 +11,10 @@
 // The request raises the group's feature level unless a result had `is_told` set.
 int client_track_async (dt_client_t *self, dt_bytes_t path, dt_callback_t *callback, void *user);
 
+// Have the group stop tracking a path, if it does.
+int client_untrack (dt_client_t *self, dt_bytes_t path, const dt_call_options_t *options,
+                    dt_result_t **result_p);
+
 // Ask about this path with every later request. No bytes: about none.
 void client_track_ask (dt_client_t *self, dt_bytes_t path);
 

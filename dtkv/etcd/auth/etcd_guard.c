@@ -82,9 +82,7 @@ static const etcd_user_t *s_token_user (const etcd_guard_t *self, const etcd_cal
 bool etcd_guard_is_off (const etcd_guard_t *self)
 {
     const etcd_users_t *users = etcd_users_cache_table (self->cache);
-    return !self->requires_auth &&
-           (users ? !etcd_users_are_enabled (users)
-                  : etcd_users_cache_state (self->cache) == ETCD_USERS_HIDDEN);
+    return !self->requires_auth && users && !etcd_users_are_enabled (users);
 }
 
 static etcd_error_t s_why_no_table (const etcd_guard_t *self)

@@ -20,8 +20,8 @@
 
 typedef struct etcd_guard etcd_guard_t;
 
-// `env` and `store` are borrowed. `requires_auth`: while authentication is disabled or the table is hidden,
-// refuse all that it would protect, instead of serving it to everybody.
+// `env` and `store` are borrowed. `requires_auth`: while authentication is disabled, refuse all that it
+// would protect, instead of serving it to everybody.
 etcd_guard_t *etcd_guard_new (const dt_env_t *env, etcd_store_t *store, bool requires_auth);
 
 // Call this when all calls have ended, and before the store is closed. Accepts NULL.

@@ -91,9 +91,7 @@ const char *etcd_users_cache_obstacle (const etcd_users_cache_t *self)
     case ETCD_USERS_DAMAGED:
         return "the stored users are damaged or too new";
     case ETCD_USERS_HIDDEN:
-        return self->requires_auth ? "the gateway may not read the users" : NULL;
-    case ETCD_USERS_LOST:
-        return "the gateway may no longer read the users";
+        return "the gateway may not read the users";
     case ETCD_USERS_REVERTED:
         return "the cluster has lost the change that enabled authentication";
     default:
@@ -120,11 +118,11 @@ static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
             "requests are refused, because the key %s is damaged or was written by a newer "
             "gateway; upgrade this gateway, or restore the key",
             path);
-    } else if (state == ETCD_USERS_LOST) {
+    } else if (state == ETCD_USERS_HIDDEN) {
         dt_log_error (self->env, s_part,
-                      "requests are refused, because authentication was enabled and the gateway's "
-                      "client key may no longer read %s; see dtctl access show",
-                      path);
+                      "requests are refused, because the gateway's client key may not read etcd's "
+                      "users in %s; run: dtctl access grant PRINCIPAL all %s",
+                      path, path);
     } else if (state == ETCD_USERS_REVERTED) {
         dt_log_error (
             self->env, s_part,
@@ -134,20 +132,9 @@ static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
             "serve without authentication");
     } else if (state == ETCD_USERS_KNOWN && obstacle) {
         dt_log_error (self->env, s_part,
-                      "requests are refused, because this gateway runs with --auth required and "
-                      "authentication is disabled; run etcdctl auth enable at a gateway without "
-                      "that setting");
-    } else if (state == ETCD_USERS_HIDDEN && obstacle) {
-        dt_log_error (
-            self->env, s_part,
-            "requests are refused, because this gateway runs with --auth required and its "
-            "client key may not read %s; run: dtctl access grant PRINCIPAL all %s",
-            path, path);
-    } else if (state == ETCD_USERS_HIDDEN) {
-        dt_log_warn (self->env, s_part,
-                     "etcd's users and roles do not apply at this gateway, because its client key "
-                     "may not read %s; to use them, run: dtctl access grant PRINCIPAL all %s",
-                     path, path);
+                      "requests are refused, because this gateway requires a login and "
+                      "authentication is disabled; run etcdctl auth enable at another gateway, on "
+                      "127.0.0.1 and without --auth required");
     }
 }
 
@@ -158,7 +145,7 @@ static bool s_follows_table (const etcd_users_cache_t *self, uint64_t index)
 }
 
 // Whether a table would disable authentication although nobody may have asked for that. `index` is that of
-// the table's change. With --auth required, such a table lets nobody in anyway.
+// the table's change. If a login is required, such a table lets nobody in anyway.
 static bool s_reverts (const etcd_users_cache_t *self, const etcd_users_t *table, uint64_t index)
 {
     return !self->requires_auth && etcd_users_cache_was_enabled (self) &&
@@ -260,8 +247,7 @@ static bool s_take_get (etcd_users_cache_t *self, const dt_result_t *result, uin
 {
     dt_node_t node;
     if (result->code == DT_DENIED) {
-        s_set_state (self,
-                     etcd_users_cache_was_enabled (self) ? ETCD_USERS_LOST : ETCD_USERS_HIDDEN);
+        s_set_state (self, ETCD_USERS_HIDDEN);
     } else if (result->code == DT_NOT_FOUND) {
         s_take_table (self, NULL, read_index);
     } else if (dt_code_is_success (result->code) && dt_result_node (result, &node)) {
@@ -475,7 +461,7 @@ etcd_users_state_t etcd_users_cache_state (const etcd_users_cache_t *self)
 
 bool etcd_users_cache_is_fresh (const etcd_users_cache_t *self)
 {
-    return self->state == ETCD_USERS_HIDDEN || s_now_ms (self) < self->fresh_ms;
+    return s_now_ms (self) < self->fresh_ms;
 }
 
 const etcd_users_t *etcd_users_cache_table (const etcd_users_cache_t *self)

@@ -16,10 +16,7 @@ typedef enum {
     ETCD_USERS_UNKNOWN, // no read has succeeded yet
     ETCD_USERS_KNOWN,
     ETCD_USERS_DAMAGED, // the key does not hold a table that this version can read
-    // The gateway's client key may not read the table. The gateway then serves as a plain client of the
-    // cluster, unless it has seen authentication enabled: then the state is ETCD_USERS_LOST.
-    ETCD_USERS_HIDDEN,
-    ETCD_USERS_LOST,
+    ETCD_USERS_HIDDEN,  // The gateway's client key may not read the table.
     // Authentication was enabled, and is now disabled because the cluster has lost changes, as in a revival.
     // This lasts until it is enabled again.
     ETCD_USERS_REVERTED,
@@ -45,7 +42,7 @@ const char *etcd_users_cache_obstacle (const etcd_users_cache_t *self);
 // Whether the last table that the cache has accepted enables authentication, whatever the state is now.
 bool etcd_users_cache_was_enabled (const etcd_users_cache_t *self);
 
-// Whether the state may be acted on without another read. ETCD_USERS_HIDDEN always may.
+// Whether the state may be acted on without another read.
 bool etcd_users_cache_is_fresh (const etcd_users_cache_t *self);
 
 // The table, which is valid until the loop's next callback. NULL unless the state is ETCD_USERS_KNOWN.

@@ -84,7 +84,7 @@
        "etcdserver: authentication was enabled, but the cluster has lost that change; see the "    \
        "gateway's log")                                                                            \
     X (AUTH_REQUIRED, FAILED_PRECONDITION,                                                         \
-       "etcdserver: this gateway runs with --auth required, but authentication is disabled")       \
+       "etcdserver: this gateway requires a login, but authentication is disabled")                \
     X (NO_SNAPSHOT, FAILED_PRECONDITION,                                                           \
        "etcdserver: no snapshot was saved: the gateway cannot check permissions; if the cluster "  \
        "has no quorum, use `dtctl snapshot save --consistency stale`, with the gateway's --group " \

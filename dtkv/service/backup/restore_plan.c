@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/tree/document_etcd_users.h"
 #include "transport/protocol/protocol_quota.h"
 #include "transport/protocol/protocol_types.h"
 
@@ -245,6 +246,12 @@ void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *
     if (both && dtkv_node_is_mount (self->wanted)) {
         s_stay (self, path,
                 node); // it lived in another group then, so the backup says nothing about it
+    } else if (document_is_etcd_users (node->value)) { // They stay, as the access rules do.
+        s_stay (self, path, node);
+        if (both && (path.bytes == 0 || dtkv_node_is_directory (self->wanted))) {
+            s_block (self, path, node->flags);
+            self->obstacles[self->obstacles_count - 1].what = "a key with etcd's users";
+        }
     } else if (!lasts) {
         s_stay (self, path, node);
         if (both) {

@@ -183,12 +183,6 @@ void admin_move_write_warning (admin_move_t *self)
 {
     dt_buffer_t *warning = &self->warning;
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
-    if (self->check.tracked > 0 && subtree->holder != subtree->target) {
-        dt_buffer_printf (warning,
-                          " An etcd gateway has stored its keys here. If one still does, the move "
-                          "separates them from its leases and users, and its puts with a lease "
-                          "fail until you move the subtree back.");
-    }
     if (self->room.enclaves.bytes > 0) {
         dt_buffer_printf (warning,
                           " The target has parts of the subtree that keep versions. They first "

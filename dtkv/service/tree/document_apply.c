@@ -6,6 +6,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
+#include "dtkv/service/tree/document_etcd_users.h"
 #include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_secrets.h"
 #include "transport/protocol/protocol_patch.h"
@@ -81,6 +82,13 @@ int document_apply_compare (document_apply_t *self)
     }
     if (rc != 0) {
         return caller->refuse (caller, SERVICE_IN_THE_WAY, error.text);
+    }
+    for (size_t i = 0; i < self->changes.count; i++) {
+        const document_entry_t *old = self->changes.changes[i].before;
+        if (old && document_is_etcd_users (old->value)) {
+            return document_refuse_etcd_users (
+                caller, document_whole_path (&self->whole, self->path, old->path));
+        }
     }
     s_make_token (self);
     return s_check_replaced (self);

@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_rows.h"
 #include "dtkv/service/service_retry.h"
+#include "dtkv/service/tree/document_etcd_users.h"
 #include "dtkv/service/tree/document_types.h"
 
 enum { TRIES_MAX = 16 };
@@ -22,6 +23,7 @@ struct document_import {
     dtkv_rows_t written; // The keys that were written there.
     dtkv_rows_t held;    // The source's `%types` keys there, with their values.
     dt_buffer_t path;    // Scratch space.
+    int rc;              // A key of the source was refused, and that was reported.
 };
 
 static const dtkv_row_t *s_get (const dtkv_rows_t *rows, dt_bytes_t path)
@@ -88,11 +90,28 @@ static void s_answered (void *user, const dt_result_t *result)
     free (question);
 }
 
+static int s_check_etcd_users (service_caller_t *caller, dt_bytes_t path)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    dt_result_t *result;
+    dt_node_t node;
+    const int code = dt_client_get (caller->client, path, &options, &result);
+    if (service_may_pass (code)) {
+        return service_fail_free (caller, path, code, &result);
+    }
+    const bool holds =
+        code == DT_SUCCESS && dt_result_node (result, &node) && document_is_etcd_users (node.value);
+    dt_result_free (&result);
+    return holds ? document_refuse_etcd_users (caller, path) : 0;
+}
+
 // Types are merged in a directory that exists and gets some. Either question may show that it exists.
 bool document_import_look (document_import_t *self, dt_bytes_t path, bool is_directory)
 {
     if (!is_directory && !document_is_types (path)) {
-        return true;
+        self->rc =
+            document_may_hold_etcd_users (path) ? s_check_etcd_users (self->caller, path) : 0;
+        return self->rc == 0;
     }
     s_question_t *question = dt_zalloc (1, sizeof *question);
     const dt_bytes_t directory = is_directory ? path : document_directory (document_prefix (path));
@@ -124,6 +143,9 @@ int document_import_begin (document_import_t *self)
         pthread_cond_wait (&self->answered, &self->lock);
     }
     pthread_mutex_unlock (&self->lock);
+    if (self->rc != 0) {
+        return self->rc;
+    }
     if (self->is_denied) {
         service_note (self->caller, "keys may get other types, because you may not read %%types");
     }

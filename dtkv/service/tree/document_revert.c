@@ -14,6 +14,7 @@
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_entries.h"
+#include "dtkv/service/tree/document_etcd_users.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_revert_parts.h"
@@ -187,6 +188,9 @@ static int s_admit (void *user, const dt_diff_item_t *item)
     document_revert_t *self = user;
     if (!self->is_kept && s_is_same (item)) {
         return 0;
+    }
+    if (item->has_after && document_is_etcd_users (item->after.value)) {
+        return document_refuse_etcd_users (self->caller, item->path);
     }
     const service_room_t *room = self->caller->room;
     self->seen++;

@@ -580,9 +580,11 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
     if (is_source && mount) {
         return dtkv_reply_moved (reply, mount);
     }
-    const int code = is_source ? dtkv_subtree_may_leave (tree, path, &groups, view->why)
-                               : dtkv_subtree_may_arrive (tree, path, &groups,
-                                                          request->subtree.enclaves, view->why);
+    int code = is_source ? dtkv_subtree_may_leave (tree, path, &groups, view->why)
+                         : dtkv_subtree_may_arrive (tree, path, &groups, request->subtree.enclaves,
+                                                    view->why);
+    // This is only a read, so it can refuse at any feature level.
+    code = code || !is_source ? code : dtkv_tracks_admit_leaving (tree, path, view->why);
     if (code != 0) {
         return dtkv_answer_nil (reply, code);
     }
@@ -594,7 +596,6 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
         .key_bytes_max = view->limits->key_bytes_max,
         .value_bytes_max = view->limits->value_bytes_max,
         .depth_max = view->limits->depth_max,
-        .tracked = is_source ? dtkv_tracks_count_related (view->tree->tracks, path) : 0,
         .leased_keys = is_source ? s_count_leased (view, path) : 0,
         .keys_free = UINT64_MAX,
         .bytes_free = UINT64_MAX,

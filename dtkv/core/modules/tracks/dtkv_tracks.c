@@ -7,7 +7,10 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "transport/protocol/msgpack_writer.h"
+
+enum { NAMED_BYTES = 100 }; // Of a path in a refusal.
 
 typedef struct {
     dt_buffer_t path;
@@ -180,13 +183,24 @@ uint32_t dtkv_tracks_count (const dtkv_tracks_t *self, msgpack_slice_t path)
     return count;
 }
 
-uint32_t dtkv_tracks_count_related (const dtkv_tracks_t *self, const dtkv_path_t *path)
+int dtkv_tracks_admit_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *why)
 {
-    uint32_t count = dtkv_tracks_count (self, (msgpack_slice_t){path->data, path->bytes});
+    const dtkv_tracks_t *self = tree->tracks;
     for (uint32_t i = 0; self && i < self->count; i++) {
-        count += self->items[i].path.bytes < path->bytes && s_covers (&self->items[i], path);
+        const dt_buffer_t *tracked = &self->items[i].path;
+        const bool is_related =
+            s_covers (&self->items[i], path) ||
+            dtkv_path_is_below (tracked->data, tracked->bytes, path->data, path->bytes);
+        // Below feature level 13, a tracked path may have left the group already.
+        if (is_related && !dtkv_mounts_above (&tree->mounts, tracked->data, tracked->bytes)) {
+            const int bytes = tracked->bytes < NAMED_BYTES ? (int) tracked->bytes : NAMED_BYTES;
+            return dtkv_refuse (why, DTKV_BAD_CHANGE,
+                                "an etcd gateway keeps its keys in %.*s, and its leases and users "
+                                "would stay behind; if it is gone for good, run dtctl untrack",
+                                bytes, (const char *) tracked->data);
+        }
     }
-    return count;
+    return 0;
 }
 
 uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *path, uint64_t index)

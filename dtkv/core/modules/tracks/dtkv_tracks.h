@@ -50,8 +50,9 @@ protocol_changed_t dtkv_tracks_find (const dtkv_tracks_t *self, uint64_t id);
 // How many tracked paths are at or below a path.
 uint32_t dtkv_tracks_count (const dtkv_tracks_t *self, msgpack_slice_t path);
 
-// How many are at, above or below it.
-uint32_t dtkv_tracks_count_related (const dtkv_tracks_t *self, const dtkv_path_t *path);
+// 0 if a subtree may be moved to another group, or be replaced by a mount point. DTKV_BAD_CHANGE if a path
+// at, above or below it is tracked, because a gateway's leases cannot follow its keys.
+int dtkv_tracks_admit_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *why);
 
 // The latest index at which everything at and below `path` is known to be as it was at `index`.
 uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *path,
