@@ -14,7 +14,7 @@ RUN useradd --uid 10001 --user-group --home-dir /var/lib/dongting --shell /usr/s
     && apt-get update \
     && apt-get install -y --no-install-recommends /packages/*.deb tzdata-legacy \
     && rm -rf /packages /var/lib/apt/lists/* /etc/dongting/dtd.zpl
-ENV DTD_INSECURE=no DTD_DATA_DIR=/var/lib/dongting/node DTCTL_ENDPOINT=ipc:///var/lib/dongting/node/admin.sock
+ENV DTD_DATA_DIR=/var/lib/dongting/node DTCTL_ENDPOINT=ipc:///var/lib/dongting/node/admin.sock
 USER 10001:10001
 VOLUME /var/lib/dongting
 EXPOSE 2379 9331 9332 9334 9335

@@ -30,7 +30,8 @@ storage:
   labels: {}
   annotations: {}
 
-# Further settings of dtd, such as {memory-max: 8GiB}. See docs/reference/SETTINGS.md.
+# Further settings of dtd, such as {memory-max: 8GiB}. See docs/reference/SETTINGS.md. A new cluster needs initial-admin
+# and initial-gateway, because the nodes serve no clients until there are access rules.
 settings: {}
 # Empty: requests of 250m processors and 512Mi, and no limits. Set a memory limit: a node may fill half of it with data.
 resources: {}
@@ -67,7 +68,7 @@ gateway:
   tlsSecret: ""
   # Accept only clients whose certificates are signed by the file ca.crt in that Secret.
   clientCertificates: true
-  # Serve without TLS, to everyone who can reach the Pods.
+  # Serve without TLS. Without client certificates, a gateway needs etcd's authentication, or {insecure: yes} below.
   plain: false
   # Further settings of dtetcd, such as {auto-compaction-retention: 1h}.
   settings: {}

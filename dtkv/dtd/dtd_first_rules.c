@@ -134,6 +134,15 @@ void dtd_first_rules_watch (dtd_first_rules_t *self, const node_config_t *config
     if (now_ns < self->try_ns) {
         return;
     }
+    if (!*config->initial_admin) {
+        self->try_ns = now_ns + MS (REMIND_MS);
+        dt_log_warn (env, "dtd",
+                     "this node serves only its admin socket, because its encrypted cluster has no "
+                     "access rules. Run: dtctl --endpoint %s access init FILE --cluster %s. To "
+                     "serve everyone who has the cluster's public key, set insecure = yes instead",
+                     node_admin_socket (node), config->cluster_key);
+        return;
+    }
     int rc = s_submit (config, node, false);
     rc = rc || !*config->initial_gateway ? rc : s_submit (config, node, true);
     self->try_ns =
@@ -141,9 +150,8 @@ void dtd_first_rules_watch (dtd_first_rules_t *self, const node_config_t *config
     self->warn_ns = self->warn_ns ? self->warn_ns : now_ns + MS (PATIENCE_MS);
     if (now_ns >= self->warn_ns) {
         self->warn_ns = now_ns + MS (REMIND_MS);
-        dt_log_warn (
-            env, "dtd",
-            "this node serves no clients, because initial-admin is set and no client key "
-            "is registered. If the first group has a leader, run dtctl access init on its machine");
+        dt_log_warn (env, "dtd",
+                     "this node serves no clients, because initial-admin is set and no client key "
+                     "is registered. If the first group has a leader, run dtctl access init FILE");
     }
 }

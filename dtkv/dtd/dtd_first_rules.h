@@ -18,6 +18,7 @@ int dtd_first_rules_check (const node_config_t *config, node_complaint_t *why);
 void dtd_first_rules_warn_of_restore (const node_config_t *config, const dt_env_t *env);
 
 // Write the rules if there are none and this node leads its first group. It waits for their commit.
+// Without initial-admin, it logs how to create them.
 void dtd_first_rules_watch (dtd_first_rules_t *self, const node_config_t *config, node_t *node,
                             const dt_env_t *env);
 

@@ -278,11 +278,6 @@ static uint32_t s_segment_bytes (const node_t *self)
                            : fits);
 }
 
-static bool s_lacks_cluster_key (const node_t *self)
-{
-    return self->config->insecure != NODE_INSECURE_YES && node_keys_exposed (self->config);
-}
-
 static void s_drop_machines (raft_node_group_t *groups, size_t count)
 {
     while (count-- > 0) {
@@ -345,7 +340,6 @@ static int s_new_node (node_t *self)
         .catalog = self->groups.catalog,
         .hidden = self->groups.hidden,
         .service = s_known_endpoint (self),
-        .insecure = s_lacks_cluster_key (self),
         .plain = self->ports.client_relay ? &self->ports.plain : NULL,
         // A node that joins founds nothing, and its group refuses a wrong directory.
         .on_wrong_directory = self->config->join ? NULL : s_on_wrong_directory,
@@ -363,7 +357,7 @@ static int s_new_node (node_t *self)
     };
     node_options_take (&options, self->config);
     options.guard.shuts_out = rules_board_shuts_out;
-    options.guard.is_closed = *self->config->initial_admin ? rules_board_is_empty : NULL;
+    options.guard.is_closed = node_keys_need_rules (self->config) ? rules_board_is_empty : NULL;
     const peer_address_t listening =
         peer_address_of (s_if_address (self->config->replicate), s_if_address (self->ports.named));
     node_store.serve (self->store, &listening, &options);
@@ -507,12 +501,13 @@ int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *en
 
 bool node_ready (const node_t *self)
 {
-    return raft_node_ready (self->node) && !node_needs_first_rules (self);
+    return raft_node_ready (self->node) &&
+           !(*self->config->initial_admin && node_needs_first_rules (self));
 }
 
 bool node_needs_first_rules (const node_t *self)
 {
-    return *self->config->initial_admin && raft_node_knows_rules (self->node) &&
+    return node_keys_need_rules (self->config) && raft_node_knows_rules (self->node) &&
            rules_board_is_empty (self->rules.board);
 }
 
@@ -533,7 +528,7 @@ const char *node_admin_socket (const node_t *self)
 
 bool node_is_insecure (const node_t *self)
 {
-    return s_lacks_cluster_key (self) || atomic_load (&self->ports.plain.clients.is_allowed);
+    return atomic_load (&self->ports.plain.clients.is_allowed);
 }
 
 void node_connections (const node_t *self, zap_counters_t *counters)

@@ -32,7 +32,7 @@ int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *en
 // All groups that have not failed have a leader, here or elsewhere. Any thread.
 bool node_ready (const node_t *self);
 
-// The setting initial-admin demands access rules, and the node is sure that there are none. Any thread.
+// The node serves clients only under access rules, and is sure that there are none. Any thread.
 bool node_needs_first_rules (const node_t *self);
 
 // It has recovered and does its part, though the others may not run yet. A node that is the only
@@ -45,7 +45,7 @@ const char *node_endpoint (const node_t *self);
 // Where this machine's administrator reaches it, without a key; empty: nowhere.
 const char *node_admin_socket (const node_t *self);
 
-// Others reach it without a key, and nobody said that this is meant. Any thread.
+// It has a cluster key, but allow-plain still lets clients connect without one. Any thread.
 bool node_is_insecure (const node_t *self);
 
 // Who was let in and refused at its ports so far. Any thread.

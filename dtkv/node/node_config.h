@@ -31,11 +31,11 @@ typedef enum {
     NODE_DISK_THREAD,   // helper threads
 } node_disk_t;
 
-// What to do about an endpoint that others reach without a key.
+// Whether others may use the node without being identified.
 typedef enum {
-    NODE_INSECURE_WARN, // start, and warn each time
-    NODE_INSECURE_NO,   // refuse to start
-    NODE_INSECURE_YES,  // it is meant
+    NODE_INSECURE_NO,
+    NODE_INSECURE_YES,
+    NODE_INSECURE_WARN, // Acts as NO. Files that `dtd --print-config` has written up to 0.6.0 have it.
 } node_insecure_t;
 
 // Who may connect without encryption although there is a cluster key. Each allows more than the last.

@@ -54,9 +54,16 @@ static const char *s_reachable (const node_config_t *config, bool counts_peers)
                : NULL;
 }
 
-const char *node_keys_exposed (const node_config_t *config)
+// The endpoint by which other machines reach a node without a cluster key, or NULL.
+static const char *s_exposed (const node_config_t *config)
 {
     return *config->cluster_key ? NULL : s_reachable (config, true);
+}
+
+bool node_keys_need_rules (const node_config_t *config)
+{
+    return *config->initial_admin ||
+           (*config->cluster_key && config->insecure != NODE_INSECURE_YES);
 }
 
 static int s_check_plain (const node_config_t *config, node_complaint_t *why)
@@ -70,10 +77,10 @@ static int s_check_plain (const node_config_t *config, node_complaint_t *why)
                                    "remove allow-plain");
     }
     const char *reachable = s_reachable (config, config->allow_plain == NODE_PLAIN_ALL);
-    if (reachable && config->insecure == NODE_INSECURE_NO) {
+    if (reachable && config->insecure != NODE_INSECURE_YES) {
         return node_complain (why,
                               "insecure is no, but allow-plain lets other machines connect to %s "
-                              "without a key. Set insecure to warn until allow-plain is none",
+                              "without a key. Set insecure to yes until allow-plain is none",
                               reachable);
     }
     return 0;
@@ -89,8 +96,8 @@ static int s_load (const node_config_t *config, const curve_keyring_t *before,
     if (rc != 0) {
         return rc;
     }
-    const char *exposed = node_keys_exposed (config);
-    if (exposed && config->insecure == NODE_INSECURE_NO) {
+    const char *exposed = s_exposed (config);
+    if (exposed && config->insecure != NODE_INSECURE_YES) {
         return node_complain (
             why,
             "insecure: other machines can reach %s, and any client could read and change all data. "
@@ -126,21 +133,15 @@ int node_keys_begin (const node_config_t *config, const dt_env_t *env, curve_key
     const char *state;
     char text[CURVE_KEY_TEXT_BYTES];
     int rc = s_load (config, NULL, keys, &state, &why);
-    const char *exposed = node_keys_exposed (config);
+    const char *exposed = s_exposed (config);
     if (rc != 0) {
         dt_log_error (env, "node", "%s", why.text);
     } else if (*state) {
         dt_log_info (env, "node", "cluster-key is being rotated: this node presents %s%s",
                      curve_key_text (&keys->pairs[0].public_key, text), state);
-    } else if (exposed && config->insecure == NODE_INSECURE_YES) {
+    } else if (exposed) {
         dt_log_info (env, "node",
                      "whoever reaches %s has full access, because the setting `insecure` is yes",
-                     exposed);
-    } else if (exposed) {
-        dt_log_warn (env, "node",
-                     "WHOEVER REACHES %s CAN READ AND CHANGE ALL DATA. Create a cluster key (dtctl "
-                     "key new-cluster FILE, then --cluster-key FILE on each node), or confirm that "
-                     "you trust the whole network (--insecure yes)",
                      exposed);
     }
     return rc;

@@ -24,7 +24,8 @@ int node_keys_begin (const node_config_t *config, const dt_env_t *env, curve_key
 int node_keys_reload (const node_config_t *config, const dt_env_t *env,
                       const curve_keyring_t *before, curve_keyring_t *keys, node_complaint_t *why);
 
-// The endpoint by which others reach a node without a key; NULL: none.
-const char *node_keys_exposed (const node_config_t *config);
+// Whether the node serves only its admin socket while its cluster has no access rules. Anybody can make a
+// client key, so encryption alone keeps nobody out.
+bool node_keys_need_rules (const node_config_t *config);
 
 #endif // NODE_KEYS_H

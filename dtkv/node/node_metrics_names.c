@@ -16,9 +16,7 @@ static const struct {
     {"process_max_fds", "Limit on open file descriptors."},
     {"memory_bytes", "Memory used by the data of all groups."},
     {"memory_max_bytes", "Memory limit for data. Above it, writes that add data are refused."},
-    {"insecure",
-     "1 if other machines can connect without a client key and the setting insecure is not yes, "
-     "or if the setting allow-plain is not none."},
+    {"insecure", "1 while the setting allow-plain lets clients connect without a client key."},
     {"snapshot_alarms", "Groups on this node, including the catalog's, whose last snapshot was "
                         "rejected because it cannot be loaded."},
     {"clock_jump_seconds",

@@ -21,17 +21,18 @@
     X (char *, data_dir, "data-dir", PATH, "./data", \
        "Directory for all of the node's data. It is created if it does not exist.") \
     X (char *, service, "service", ENDPOINT, "tcp://127.0.0.1:9332", \
-       "Endpoint for clients. tcp://*:9332 listens on all interfaces; use that only with a cluster key " \
-       "or on a trusted network.", .high = 1) \
+       "Endpoint for clients. tcp://*:9332 listens on all interfaces; that needs the setting " \
+       "`cluster-key` or `insecure`.", .high = 1) \
     X (char *, replicate, "replicate", ENDPOINT, "", \
        "Endpoint for other nodes, like tcp://10.0.0.1:9331. Empty: the node runs alone.") \
     X (char *, cluster_key, "cluster-key", PATH, "", \
        "File with the cluster key, the same on every node. If it is set, connections from clients and " \
        "nodes are encrypted. Create the file with `dtctl key new-cluster`. Empty: no encryption.") \
-    X (node_insecure_t, insecure, "insecure", CHOICE, "warn", \
-       "What to do if other machines can reach the node and there is no cluster key. warn: log a " \
-       "warning; no: refuse to start; yes: start without a warning.", \
-       .choices = CHOICES ("warn", "no", "yes")) \
+    X (node_insecure_t, insecure, "insecure", CHOICE, "no", \
+       "no: the node refuses to start if other machines can reach it without a cluster key, and with a " \
+       "cluster key it serves only its admin socket until there are access rules. yes: everyone who " \
+       "reaches such a node has full access. warn: the same as no.", \
+       .choices = CHOICES ("no", "yes", "warn")) \
     X (node_plain_t, allow_plain, "allow-plain", CHOICE, "none", \
        "Who may connect without encryption although there is a cluster key, while encryption is being " \
        "turned on. all: other nodes and clients; clients: only clients; none: nobody. A running node can " \
@@ -224,7 +225,7 @@
     X (char *, initial_admin, "initial-admin", TEXT, "", \
        "Public key of the first administrator. While the cluster has no access rules, the node serves " \
        "only its admin socket, and creates the principal `admin` with this key. Set it on all nodes. " \
-       "Empty: a cluster without access rules serves everyone.") \
+       "Empty: `dtctl access init` creates the first administrator.") \
     X (char *, initial_gateway, "initial-gateway", TEXT, "", \
        "Public key of the etcd gateways. The principal `gateway` is created with it, together with " \
        "initial-admin, and gets the permissions that a gateway needs.")

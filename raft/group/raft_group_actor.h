@@ -47,7 +47,6 @@ typedef struct {
     uint32_t node_id;
     uint64_t directory_id; // of the node's data directory; 0: none is told
     curve_key_t node_key;  // by which other nodes know this one; all zero: it has none
-    bool insecure;         // told in status: others reach this node without a key
     bool is_new;           // the node's directory was just made: nothing to recover [DISK-13]
     const raft_config_t *bootstrap; // first configuration of a new group, copied; NULL: the node
                                     // waits to be added to it

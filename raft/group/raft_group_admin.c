@@ -191,9 +191,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     protocol_status_add_bool (pairs, "retired", status.retired);
     protocol_status_add_bool (pairs, "joining", s_is_joining (self, &status));
     const plain_access_t *plain = self->options.measures ? self->options.measures->plain : NULL;
-    protocol_status_add_bool (pairs, "insecure",
-                              self->options.insecure ||
-                                  (plain && atomic_load (&plain->clients.is_allowed)));
+    protocol_status_add_bool (pairs, "insecure", plain && atomic_load (&plain->clients.is_allowed));
     protocol_status_add_bool (pairs, "rules_stale",
                               self->options.measures &&
                                   atomic_load (&self->options.measures->rules_stale));

@@ -118,7 +118,6 @@ typedef struct {
     const raft_config_t
         *contacts;        // borrowed: of groups that wait and do not say whom for; may be NULL
     const char *service;  // borrowed: where clients reach this node from elsewhere; NULL: not known
-    bool insecure;        // told in status: others reach this node without a key
     const plain_access_t *plain; // Borrowed, for the status; NULL unless allow-plain was set.
     bool founds_no_group; // its settings name no group, so nothing links it with `contacts`
     const char *data_name; // borrowed: how people call the data directory

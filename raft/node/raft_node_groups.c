@@ -161,7 +161,6 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     pthread_mutex_lock (&node->lock);
     wanted.node_key = options->node_key;
     pthread_mutex_unlock (&node->lock);
-    wanted.insecure = options->insecure;
     wanted.is_new = options->is_new && !group->existed;
     wanted.contacts = self->contacts;
     wanted.bootstrap = options->is_new ? group->bootstrap : NULL;

@@ -765,7 +765,7 @@ def test_with_a_cluster_key_each_shows_his_own(workspace: lib.Workspace) -> None
     lib.run([dtctl, "key", "new-cluster", key])
     public = lib.run([dtctl, "-o", "json", "key", "show", key]).record()["public_key"]
     lib.run([dtctl, "key", "new", "--name", "alice", "--cluster", public, alice])
-    node = workspace.node(start=False, console="tcp://127.0.0.1:*", cluster_key=key)
+    node = workspace.node(start=False, console="tcp://127.0.0.1:*", cluster_key=key, insecure="yes")
     node.start(wait=False)
     node.wait_log("dtd.* ready")
     http_ = Http(node)

@@ -74,7 +74,9 @@ def test_a_status_has_the_names_that_the_protocol_promises(workspace: Workspace)
     key = os.path.join(workspace.path, "cluster.key")
     lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
     # It also counts plain connections.
-    node = workspace.node(cluster_key=key, allow_plain="all", zmq_api="tcp://127.0.0.1:*")
+    node = workspace.node(
+        cluster_key=key, insecure="yes", allow_plain="all", zmq_api="tcp://127.0.0.1:*"
+    )
     told = node.ctl("status", "-o", "json").record()
     node.ctl("mkdir", "app")
     node.ctl("--timeout", "30s", "move-subtree", "app", "--to", "new")  # for index_offset

@@ -82,7 +82,7 @@ class Site:
     def configure(self, number, allowed):
         """Write a node's file. `allowed` is its allow-plain, or None for no cluster key."""
         text = f'cluster-key = "{self.cluster_key}"\nallow-plain = {allowed}\n' if allowed else ""
-        return self.workspace.file(f"node{number}.zpl", text + "log-level = info\n")
+        return self.workspace.file(f"node{number}.zpl", text + "insecure = yes\nlog-level = info\n")
 
     def status(self, number):
         return ask(self.workspace, self.nodes[number], "status", "-o", "json").record()
@@ -255,7 +255,7 @@ def test_cluster_warns_of_an_open_node_that_hosts_only_another_group(workspace):
     key = os.path.join(workspace.path, "cluster.key")
     lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
     cluster = lib.Cluster(workspace, 3, spare=1)
-    settings = {"cluster_key": key, "allow_plain": "all"}
+    settings = {"cluster_key": key, "allow_plain": "all", "insecure": "yes"}
     for node in cluster.nodes.values():
         node.settings.update(settings)
     cluster.start()
@@ -318,7 +318,7 @@ def test_settings_that_contradict_the_mode_are_refused(workspace):
     lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
     dtd = [workspace.program("dtd"), "--check-config", "--allow-plain", "all"]
     check("needs the setting cluster-key" in lib.run(dtd, code=EXIT_USAGE).err, "without a key")
-    dtd += ["--cluster-key", key, "--insecure", "no"]
+    dtd += ["--cluster-key", key]
     lib.run(dtd)
     exposed = lib.run([*dtd, "--service", "tcp://*:9332"], code=EXIT_USAGE)
     check("insecure is no" in exposed.err, exposed.err)

@@ -190,7 +190,7 @@ def test_an_engine_refuses_what_needs_the_store_and_leaves_a_tree_whole(workspac
 
 def test_encrypted_engines_serve_only_clients_that_know_the_public_key(workspace):
     cluster_key, key = key_files(workspace)
-    cluster = cluster_of(workspace, "engine", "engine", cluster_key=cluster_key)
+    cluster = cluster_of(workspace, "engine", "engine", cluster_key=cluster_key, insecure="yes")
     check(cluster.ctl("status", timeout="1s", code=None).code != 0, "a plain client is refused")
     cluster.ctl("--key", key, "transfer-leader", "1")
     dongting.use_key(key)

@@ -86,7 +86,7 @@ def check_limit(workspace: lib.Workspace, mechanism: bytes, resets: int, **setti
 def test_oversized_handshakes_are_closed_at_encrypted_ports(workspace: lib.Workspace) -> None:
     key = os.path.join(workspace.path, "cluster.key")
     lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
-    check_limit(workspace, b"CURVE", CONNECTIONS, cluster_key=key)
+    check_limit(workspace, b"CURVE", CONNECTIONS, cluster_key=key, insecure="yes")
 
 
 def test_oversized_handshakes_are_closed_at_plain_ports(workspace: lib.Workspace) -> None:

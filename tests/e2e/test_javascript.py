@@ -93,7 +93,7 @@ def test_the_readmes_examples_do_what_they_say(workspace: lib.Workspace) -> None
     port = lib.free_ports(1)[0]
     cluster, alice = key_files(workspace, "--endpoint", f"127.0.0.1:{port}")
     shutil.copy(alice, place)
-    secure = workspace.node("secure", start=False, cluster_key=cluster)
+    secure = workspace.node("secure", start=False, cluster_key=cluster, insecure="yes")
     secure.endpoint = f"tcp://127.0.0.1:{port}"
     secure.start()
     run_examples(workspace, place, workspace.node(), examples())
@@ -138,7 +138,9 @@ def test_both_package_files_agree(_workspace: lib.Workspace) -> None:
 def test_who_is_turned_away_hears_why(workspace: lib.Workspace) -> None:
     npm("--version", cwd=PACKAGE)
     cluster, alice = key_files(workspace)
-    secure, plain = workspace.node("secure", cluster_key=cluster), workspace.node("plain")
+    secure, plain = workspace.node("secure", cluster_key=cluster, insecure="yes"), workspace.node(
+        "plain"
+    )
     program = f"""
         import {{ connect }} from '{PACKAGE}/src/index.js';
         const [endpoint, keyFile] = process.argv.slice(1);
@@ -185,7 +187,7 @@ def test_who_is_turned_away_hears_why(workspace: lib.Workspace) -> None:
 def test_who_may_lock_and_not_read_waits_all_the_same(workspace: lib.Workspace) -> None:
     npm("--version", cwd=PACKAGE)
     cluster, alice = key_files(workspace)
-    node = workspace.node(cluster_key=cluster)
+    node = workspace.node(cluster_key=cluster, insecure="yes")
     admin = os.path.join(workspace.path, "admin.key")
     for command in (
         ["access", "init", admin, "--cluster", cluster],
@@ -409,7 +411,9 @@ def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
     """,
     )
     # The helper processes inherit standard error, so this returns only when all of them have ended.
-    ran = lib.run(["node", program, workspace.node(cluster_key=cluster).endpoint, alice])
+    ran = lib.run(
+        ["node", program, workspace.node(cluster_key=cluster, insecure="yes").endpoint, alice]
+    )
     check_equal(ran.lines, ["close 0", "a mistake", "throw 1", "exit 3", "terminate 1"])
 
 

@@ -197,7 +197,7 @@ def test_a_client_goes_on_while_the_clusters_key_is_changed(workspace: lib.Works
     """The steps of docs/operate/SECURITY.md, with a client that stays connected and one that reconnects."""
     key(workspace, "new-cluster", "cluster.key")
     key(workspace, "new", "a.key", "--cluster", "cluster.key")
-    node = workspace.node(cluster_key=os.path.join(workspace.path, "cluster.key"))
+    node = workspace.node(cluster_key=os.path.join(workspace.path, "cluster.key"), insecure="yes")
     old = key(workspace, "show", "cluster.key", "-o", "json").record()["public_key"]
 
     def connects(cluster: str) -> bool:
@@ -256,7 +256,9 @@ def test_a_client_goes_on_while_the_clusters_key_is_changed(workspace: lib.Works
 
 def test_the_users_own_key_is_used_where_a_node_wants_one(workspace: lib.Workspace) -> None:
     key(workspace, "new-cluster", "cluster.key")
-    encrypted = workspace.node("encrypted", cluster_key=os.path.join(workspace.path, "cluster.key"))
+    encrypted = workspace.node(
+        "encrypted", cluster_key=os.path.join(workspace.path, "cluster.key"), insecure="yes"
+    )
     plain = workspace.node("plain")
     check_told(
         ctl(workspace, "-e", encrypted.endpoint, "get", "a", code=5),
@@ -297,7 +299,9 @@ def test_the_users_own_key_is_used_where_a_node_wants_one(workspace: lib.Workspa
 def test_a_key_that_was_named_says_where_the_nodes_are(workspace: lib.Workspace) -> None:
     key(workspace, "new-cluster", "cluster.key")
     service = f"ipc://{workspace.path}/service"
-    node = workspace.node(start=False, cluster_key=os.path.join(workspace.path, "cluster.key"))
+    node = workspace.node(
+        start=False, cluster_key=os.path.join(workspace.path, "cluster.key"), insecure="yes"
+    )
     node.start(wait=False, service=service)
     node.wait_log("dtd.* ready")
     key(workspace, "new", "--cluster", "cluster.key")
@@ -318,7 +322,7 @@ def test_a_key_that_was_named_says_where_the_nodes_are(workspace: lib.Workspace)
 def test_benchmarks_take_a_key(workspace: lib.Workspace) -> None:
     key(workspace, "new-cluster", "cluster.key")
     key(workspace, "new", "a.key", "--cluster", "cluster.key")
-    node = workspace.node(cluster_key=os.path.join(workspace.path, "cluster.key"))
+    node = workspace.node(cluster_key=os.path.join(workspace.path, "cluster.key"), insecure="yes")
     bench = [
         workspace.program("dtkv/bench/dtbench"),
         "--endpoint",
@@ -345,7 +349,9 @@ def test_who_has_a_wrong_key_hears_it_soon(workspace: lib.Workspace) -> None:
     for name in ("cluster", "other"):
         key(workspace, "new-cluster", f"{name}.key")
         key(workspace, "new", f"to-{name}.key", "--cluster", f"{name}.key")
-    encrypted = workspace.node("encrypted", cluster_key=os.path.join(workspace.path, "cluster.key"))
+    encrypted = workspace.node(
+        "encrypted", cluster_key=os.path.join(workspace.path, "cluster.key"), insecure="yes"
+    )
     plain = workspace.node("plain")
     cases = (
         (encrypted, "none", "a key is needed"),

@@ -28,7 +28,15 @@ def create(page, *directories):
         page.shell(f"dtd --create --data-dir {directory}")
 
 
+def trust(flags):
+    """A page without a cluster key takes a trusted network for granted."""
+    return (
+        "" if re.search("--cluster-key|--config (first|later|secure)", flags) else "--insecure yes"
+    )
+
+
 def single_node(page, flags, host=1):
+    flags += f" {trust(flags)}"
     there = manual.ON_HOST.get(host, "")
     return page.background(f"{there} dtd --data-dir DIR --service 'tcp://*:9332' {flags}", READY)
 
@@ -41,8 +49,8 @@ def node(page, flags="", own_flags=""):
     peers = [member(page, n, f"--data-dir peer{n} {FOUNDER} {flags}") for n in (2, 3)]
     own = f"--node-id 1 --replicate tcp://10.0.0.1:9331 {own_flags}"
     first = single_node(page, f"{FOUNDER} {flags} {own}")
-    key = "any.key" if page.holds("dtctl key new any.key --cluster cluster.key") else "none"
-    page.shell(f"dtctl --key {key} transfer-leader 3")
+    lead = "dtctl --key none -e ipc://$place/admin.sock -t 3s transfer-leader 3"
+    page.wait(f"for place in DIR peer2 peer3; do {lead} && exit; done; false")
     return [first, *peers]
 
 
@@ -57,7 +65,7 @@ def member(page, number, flags):
     host = f"tcp://10.0.0.{number}"
     own = f"--node-id {number} --replicate {host}:9331 --service {host}:9332"
     there = manual.ON_HOST.get(number, "")
-    return page.background(f"{there} dtd {own} {QUICK} {flags}", "test -s output")
+    return page.background(f"{there} dtd {own} {QUICK} {trust(flags)} {flags}", "test -s output")
 
 
 def newcomer(page, number, flags):
@@ -250,13 +258,14 @@ def test_etcd(workspace):
         page.shell(CERTIFICATE)
         write(page, "dtd.zpl", "data-dir = restored\ncluster-id = 8\n")
         gateway = page.background("dtetcd", SERVES)
-        page.try_out("db2:9332", until="etcdctl --endpoints 10.0.0.7:2379 get greeting")
+        page.before("db2:9332")
         page.stop(gateway)
+        page.try_out("db2:9332", until="etcdctl get greeting")
         tls = "--cacert ca.crt --cert tls.crt --key tls.key"
         page.try_out("--cert", until=f"curl -f {tls} https://db1:2379/health")
         page.try_out("30m", until=SERVES)
         page.start("--auto-compaction-mode", until=SERVES)
-        page.try_out("--group 2", until="etcdctl --endpoints 10.0.0.7:2479 put event 1")
+        page.try_out("--group 2", until="etcdctl --endpoints 127.0.0.1:2479 put event 1")
 
 
 def test_etcd_move(workspace):
@@ -361,8 +370,8 @@ def test_security(workspace):
         old = public_key_in(page.run("new-cluster"))
         page.placeholders = {"CLUSTER-PUBLIC-KEY": old, "OLD": old}
         page.shell("mkdir -p etc/dongting etc/app; cp cluster.key etc/dongting")
-        write(page, "dtd.zpl", page.block("insecure = no"))
-        servers = " ".join(str(each.pid) for each in node(page, "--config dtd.zpl"))
+        write(page, "secure.zpl", page.block("cluster-key ="))
+        servers = " ".join(str(each.pid) for each in node(page, "--config secure.zpl"))
         page.run("put other", code=5)
         page.shell("dtctl access rm alice; dtctl key new web.key --cluster cluster.key")
         page.run("access check", code=5)

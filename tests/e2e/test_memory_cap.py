@@ -58,6 +58,7 @@ class Capped:
         dongting._keys.clear()  # An earlier test may have chosen a key.
         self.key = os.path.join(workspace.path, "client.key")
         if encrypts:
+            settings["insecure"] = "yes"
             settings["cluster_key"] = cluster_key = os.path.join(workspace.path, "cluster.key")
             dtctl = workspace.program("dtctl")
             lib.run([dtctl, "key", "new-cluster", cluster_key])

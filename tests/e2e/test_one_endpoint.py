@@ -41,7 +41,7 @@ def test_they_are_with_a_key_too(workspace: lib.Workspace) -> None:
     lib.run([ctl, "key", "new", own, "--cluster", cluster])
     os.environ["DTCTL_KEY"] = own
     try:
-        _goes_on(workspace, cluster_key=cluster)
+        _goes_on(workspace, cluster_key=cluster, insecure="yes")
     finally:
         del os.environ["DTCTL_KEY"]
 

@@ -117,7 +117,7 @@ def test_a_node_with_an_initial_administrator_never_serves_without_rules(workspa
         name: dtctl(workspace, "key", "new", name, "--cluster=cluster.key", "-o", "json").record()
         for name in ("admin", "stranger")
     }
-    node = workspace.node(cluster_key=f"{workspace.path}/cluster.key")
+    node = workspace.node(cluster_key=f"{workspace.path}/cluster.key", insecure="yes")
     admin, stranger = (f"--key={workspace.path}/{name}" for name in keys)
     local = f"--endpoint=ipc://{node.data_dir}/admin.sock"
     node.ctl(stranger, "put", "k", "open")

@@ -15,7 +15,7 @@ def encrypted_node(workspace):
     files = [os.path.join(workspace.path, name) for name in ("cluster.key", "alice.key")]
     lib.run([workspace.program("dtctl"), "key", "new-cluster", files[0]])
     lib.run([workspace.program("dtctl"), "key", "new", files[1], "--cluster", files[0]])
-    return workspace.node(cluster_key=files[0]), files[1]
+    return workspace.node(cluster_key=files[0], insecure="yes"), files[1]
 
 
 def test_the_demo_checks_itself(workspace):

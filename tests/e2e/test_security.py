@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import base64
 import os
 import re
 import shutil
@@ -10,6 +11,7 @@ import signal
 import stat
 import threading
 import time
+import urllib.error
 import urllib.request
 from typing import Any
 
@@ -18,6 +20,7 @@ import zmq
 import lib
 from lib import check, check_equal
 from helpers.commands import ask
+from helpers.keys import key_files
 from helpers.tap import Tap
 
 import dongting_client
@@ -95,7 +98,10 @@ def leader(workspace: lib.Workspace, cluster: lib.Cluster) -> int:
 
 def test_what_encrypted_nodes_say_no_network_sees(workspace: lib.Workspace) -> None:
     key, public = make_key(workspace)
-    cases: tuple[tuple[dict[str, str], bool], ...] = (({}, True), ({"cluster_key": key}, False))
+    cases: tuple[tuple[dict[str, str], bool], ...] = (
+        ({}, True),
+        ({"cluster_key": key, "insecure": "yes"}, False),
+    )
     for settings, shown in cases:
         cluster, taps = tapped_cluster(workspace, **settings)
         first = leader(workspace, cluster)
@@ -164,54 +170,68 @@ def test_an_admin_socket_that_cannot_be_made_is_logged_and_a_setting_helps(
     node.stop()
 
 
-def test_an_open_endpoint_without_a_key_is_refused_told_or_meant(workspace: lib.Workspace) -> None:
-    dtd = workspace.program("dtd")
-    port = lib.free_ports(1)[0]
+def test_an_open_endpoint_without_a_key_is_refused_unless_it_is_meant(
+    workspace: lib.Workspace,
+) -> None:
     data = os.path.join(workspace.path, "none")
-    cases: tuple[list[str], ...] = ([], ["--check-config"])
+    dtd = [workspace.program("dtd"), "--data-dir", data]
+    port = lib.free_ports(1)[0]
+    saved = workspace.file("dtd.zpl", 'insecure = "warn"\n')
+    cases: tuple[list[str], ...] = ([], ["--check-config"], ["--config", saved])
     for flags in cases:
-        ran = lib.run(
-            [
-                dtd,
-                "--data-dir",
-                data,
-                "--service",
-                f"tcp://0.0.0.0:{port}",
-                "--insecure",
-                "no",
-                *flags,
-            ],
-            code=2,
-        )
-        check(
-            "--cluster-key" in ran.err
-            and "--insecure yes" in ran.err
-            and "dtctl key new-cluster" in ran.err,
-            ran.err,
-        )
+        for setting in ("--service", "--replicate"):
+            ran = lib.run([*dtd, setting, f"tcp://0.0.0.0:{port}", *flags], code=2)
+            for remedy in ("--cluster-key", "--insecure yes", "dtctl key new-cluster"):
+                check(remedy in ran.err, ran.err)
     check(not os.path.exists(data), "a node that did not start leaves no data directory")
     for endpoint in ("tcp://127.0.0.7:*", "tcp://[::1]:*", "ipc://" + workspace.path + "/clients"):
-        lib.run([dtd, "--check-config", "--service", endpoint, "--insecure", "no"])
-    # Released configurations say nothing, and go on working.
-    node = workspace.node(start=False, max_clients=100, metrics=f"tcp://127.0.0.1:{port}")
-    for insecure, line, number in (
-        ("warn", "warn .*WHOEVER REACHES", 1),
-        ("yes", "info .*whoever reaches", 0),
-    ):
-        start = len(node.log()) if os.path.exists(node.log_path) else 0
-        node.endpoint = ""
-        node.start(service="tcp://0.0.0.0:*", insecure=insecure)
-        check_equal(len(re.findall(line, node.log(start))), 1, insecure)
-        log = re.sub(".*not suitable for data: it is held in memory.*", "", node.log(start))
-        check_equal("warn" in log, insecure == "warn", f"warnings of {insecure}")
-        check_equal(
-            "may read and change everything" in node.ctl("cluster").err,
-            insecure == "warn",
-            insecure,
-        )
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as page:
-            check(f"\ndongting_insecure {number}\n" in page.read().decode(), insecure)
-        node.stop()
+        lib.run([*dtd, "--check-config", "--service", endpoint])
+    node = workspace.node(max_clients=100, service="tcp://0.0.0.0:*", insecure="yes")
+    check_equal(len(re.findall("info .*whoever reaches", node.log())), 1)
+    check("warn" not in re.sub(".*it is held in memory.*", "", node.log()), node.log())
+    node.ctl("put", "a", "1")
+
+
+def test_an_encrypted_cluster_without_rules_serves_only_its_admin_socket(
+    workspace: lib.Workspace,
+) -> None:
+    cluster_key, stranger = key_files(workspace)
+    console, metrics = (f"127.0.0.1:{port}" for port in lib.free_ports(2))
+    node = workspace.node(
+        cluster_key=cluster_key,
+        insecure="warn",
+        console=f"tcp://{console}",
+        metrics=f"tcp://{metrics}",
+    )
+    local = [workspace.program("dtctl"), "--endpoint", f"ipc://{node.data_dir}/admin.sock"]
+    with open(stranger, "rb") as file:
+        bearer = {"Authorization": b"Bearer " + base64.b64encode(file.read())}
+
+    def status(url: str) -> int:
+        try:
+            with urllib.request.urlopen(urllib.request.Request(url, headers=bearer)) as answer:
+                return int(answer.status)
+        except urllib.error.HTTPError as error:
+            return error.code
+
+    def check_closed() -> None:
+        for command in (["get", "a"], ["put", "a", "2"], ["snapshot", "take"], ["status"]):
+            ran = node.ctl("--key", stranger, "-t", "500ms", *command, code=6)
+            check("dtctl access init" in ran.err, ran.err)
+        check_equal(status(f"http://{console}/v1/keys/a"), 503)
+        check_equal(status(f"http://{metrics}/readyz"), 503)
+
+    lib.run([*local, "put", "a", "1"])
+    node.wait_log("serves only its admin socket.* access init")
+    check_closed()
+    admin = os.path.join(workspace.path, "admin.key")
+    lib.run([*local, "access", "init", admin, "--cluster", cluster_key])
+    check_equal(node.ctl("--key", admin, "get", "a").text, "1")
+    node.ctl("--key", stranger, "get", "a", code=5)
+    lib.until(lambda: status(f"http://{metrics}/readyz") == 200, "the node is ready")
+    lib.run([*local, "rm", "-r", "--yes", "@access"])
+    lib.until(lambda: status(f"http://{metrics}/readyz") == 503, "the node is closed again")
+    check_closed()
 
 
 def test_a_key_that_cannot_be_used_is_told(workspace: lib.Workspace) -> None:
@@ -241,7 +261,7 @@ def test_only_who_has_the_key_is_served(workspace: lib.Workspace) -> None:
     key, public = make_key(workspace)
     _, another = make_key(workspace, "another.key")
     port = lib.free_ports(1)[0]
-    node = workspace.node(cluster_key=key, metrics=f"tcp://127.0.0.1:{port}")
+    node = workspace.node(cluster_key=key, insecure="yes", metrics=f"tcp://127.0.0.1:{port}")
     client = connect(node.endpoint, public)
     client.put("a", b"1")
     for stranger in (
@@ -301,7 +321,7 @@ def test_the_clusters_key_is_changed_while_it_serves(workspace: lib.Workspace) -
     old, new = zmq.curve_keypair(), zmq.curve_keypair()
     path = os.path.join(workspace.path, "cluster.key")
     write_key(path, old)
-    cluster = lib.Cluster(workspace, cluster_key=path).start()
+    cluster = lib.Cluster(workspace, cluster_key=path, insecure="yes").start()
 
     def all_ready(timeout: str = "1s") -> bool:
         """Every node knows a leader and has what it has."""
@@ -346,7 +366,7 @@ def test_the_clusters_key_is_changed_while_it_serves(workspace: lib.Workspace) -
 def test_who_belongs_to_an_encrypted_cluster(workspace: lib.Workspace) -> None:
     """A node that was away learns that it was taken out, or who leads that was added meanwhile."""
     key, _ = make_key(workspace)
-    cluster = lib.Cluster(workspace, spare=1, cluster_key=key).start()
+    cluster = lib.Cluster(workspace, spare=1, cluster_key=key, insecure="yes").start()
 
     def tell_leader(*arguments: str) -> None:
         ask(workspace, cluster.nodes[leader(workspace, cluster)], *arguments)
@@ -387,7 +407,7 @@ def test_who_belongs_to_an_encrypted_cluster(workspace: lib.Workspace) -> None:
 def test_a_node_is_known_by_a_key_of_its_own(workspace: lib.Workspace) -> None:
     """Whoever has the cluster's key and a node's number, but not that node's key, is not that node."""
     key, _ = make_key(workspace)
-    cluster = lib.Cluster(workspace, cluster_key=key).start()
+    cluster = lib.Cluster(workspace, cluster_key=key, insecure="yes").start()
     first = leader(workspace, cluster)
     for number in cluster.nodes:
         lib.until(
@@ -452,7 +472,7 @@ def is_renewed(node: lib.Node, keys: list[str]) -> bool:
 
 def test_a_nodes_own_key_is_changed_while_it_serves(workspace: lib.Workspace) -> None:
     key, public = make_key(workspace)
-    cluster = lib.Cluster(workspace, cluster_key=key).start()
+    cluster = lib.Cluster(workspace, cluster_key=key, insecure="yes").start()
     nodes = cluster.nodes
     first = leader(workspace, cluster)
     follower = next(number for number in nodes if number != first)
@@ -523,7 +543,7 @@ def test_a_nodes_own_key_is_changed_while_it_serves(workspace: lib.Workspace) ->
 
 def test_a_node_that_dies_while_its_key_is_changed_is_heard_again(workspace: lib.Workspace) -> None:
     key, _ = make_key(workspace)
-    cluster = lib.Cluster(workspace, cluster_key=key).start()
+    cluster = lib.Cluster(workspace, cluster_key=key, insecure="yes").start()
     nodes = cluster.nodes
     first = leader(workspace, cluster)
     node, last = (each for number, each in nodes.items() if number != first)

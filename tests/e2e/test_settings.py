@@ -16,7 +16,7 @@ VALUES = {
     "service": ("tcp://127.0.0.1:7001", "tcp://127.0.0.1:7002", "tcp://[::1]:7003"),
     "replicate": ("tcp://10.0.0.1:7001", "tcp://10.0.0.1:7002", "tcp://10.0.0.1:7003"),
     "cluster-key": ("/srv/a", "/srv/b", "/srv/c"),
-    "insecure": ("no", "yes", "warn"),
+    "insecure": ("yes", "warn", "no"),
     "allow-plain": ("all", "clients", "none"),
     "admin-socket": ("/srv/a", "/srv/b", "/srv/c"),
     "members": tuple(f"1=tcp://a{i}:1,tcp://a{i}:2 2=tcp://b:1,tcp://b:2" for i in range(3)),

@@ -24,7 +24,9 @@ class World(ProxiedCluster):
         key = os.path.join(workspace.path, "cluster.key")
         lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
         settings = {"groups": "1-3", "segment_size": "4MiB", "election_time": "2s"}
-        super().__init__(workspace, cluster_key=key, allow_plain="clients", **settings)
+        super().__init__(
+            workspace, cluster_key=key, insecure="yes", allow_plain="clients", **settings
+        )
         self.metrics = f"127.0.0.1:{lib.free_ports(1)[0]}"
         self.nodes[2].settings["metrics"] = f"tcp://{self.metrics}"
 

@@ -245,7 +245,9 @@ def test_rules_that_shut_its_key_out_do_not_keep_nodes_from_being_started(worksp
         try:
             start(workspace, port, nodes, "--secure")
             codes = [lib.run([dtctl, "-e", f"ipc://{place}/{folder}/admin.sock", *init], code=None).code for folder in folders]
-            check(0 in codes, f"the node that leads takes it: {codes}")
+            check_equal(set(codes), {0}, "every node takes it")
+            lib.run([dtctl, "-e", f"tcp://127.0.0.1:{port}", "--key", key, "access", "revoke", "admin", "key",
+                     os.path.join(place, name + "-client.key")])
             stop(workspace)
             ran = start(workspace, port, nodes)
             check("rules are in force" in ran.text, ran.text)

@@ -234,7 +234,7 @@ def ports(workspace, **settings):
     return [
         (workspace.node("own", placement=2, **settings), {}),
         (workspace.node("libzmq", io_threads=1, **settings), {}),
-        (workspace.node("encrypted", cluster_key=cluster, **settings), keys),
+        (workspace.node("encrypted", cluster_key=cluster, insecure="yes", **settings), keys),
     ]
 
 

@@ -312,7 +312,7 @@ def test_jobs_pass_over_workers_whose_connections_have_closed(workspace: Workspa
 
 def test_jobs_pass_over_encrypted_connections_that_have_closed(workspace: Workspace) -> None:
     cluster_key, alice = key_files(workspace)
-    node = workspace.node(cluster_key=cluster_key)
+    node = workspace.node(cluster_key=cluster_key, insecure="yes")
     wire.use_key(alice)
     try:
         check_gone_workers_get_no_job(

@@ -3,7 +3,6 @@
 import functools
 import json
 import os
-import re
 import shutil
 
 import yaml
@@ -149,8 +148,10 @@ class Release:
         )
         lib.run([workspace.program("dtctl"), "key", "new-cluster", cluster])
         self.backup_key = os.path.join(workspace.directory("secrets"), "backup.key")
+        self.admin_key = os.path.join(workspace.directory("secrets"), "admin.key")
         self.public_keys = {}
-        for word, file in (("GATEWAY-KEY", gateway), ("BACKUP-KEY", self.backup_key)):
+        files = {"gateway": gateway, "backup": self.backup_key, "admin": self.admin_key}
+        for word, file in files.items():
             lib.run([workspace.program("dtctl"), "key", "new", file, "--cluster", cluster])
             shown = lib.run([workspace.program("dtctl"), "key", "show", file])
             self.public_keys[word] = dict(map(str.split, shown.lines))["public_key"]
@@ -218,6 +219,8 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     more = "console.tlsSecret=tls,zeromq.enabled=true,userId=1000620000,extraVolumes[0].name=more"
     more += ",extraVolumes[0].secret.secretName=tls,extraVolumes[0].secret.defaultMode=288"
     more += ",extraVolumeMounts[0].name=more,extraVolumeMounts[0].mountPath=/run/dongting/more"
+    for name in ("admin", "gateway"):
+        more += f",settings.initial-{name}={release.public_keys[name]}"
     release.upgrade(f"{VALUES},settings.watches-max=2000000,settings.read-lease=true,{more}")
     budget = release.kubectl("get", "pdb", "db", "-o", "jsonpath={.spec.maxUnavailable}")
     check_equal(budget.text, "1")
@@ -241,9 +244,9 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     check_equal(release.etcdctl(3, "get", "k").lines, ["k", "kept"])
 
     dtctl = functools.partial(release.pods[1].exec, "dtctl")
-    with open(os.path.join(lib.ROOT, "docs/operate/HELM.md"), encoding="utf-8") as manual:
-        for command in re.findall(r"kubectl exec db-1 -- dtctl (access .*)", manual.read()):
-            dtctl(*(release.public_keys.get(word, word) for word in command.split()))
+    as_admin = ("--endpoint", f"tcp://db-2.{DOMAIN}:9332", "--key", release.admin_key, "access")
+    for command in (("add", "backup", release.backup_key), ("grant", "backup", "backup")):
+        release.network.run(workspace.program("dtctl"), *as_admin, *command)
     check_further_ports(release)
     got = json.loads(release.etcdctl(2, "get", "k", "-w", "json").text)
     release.etcdctl(2, "compact", str(got["header"]["revision"]))
@@ -287,7 +290,7 @@ def check_further_ports(release):
     pod.exec("sh", "-c", "dtctl backup save - | dtctl backup verify -")
     key = "/run/dongting/keys/cluster.key"
     public = pod.exec("dtctl", "key", "show", key, "-o", "json").record()["public_key"]
-    token = pod.exec("base64", "-w0", "/var/lib/dongting/admin.key").text
+    token = lib.run(["base64", "-w0", release.admin_key]).text
     curl = ["curl", "-f", "--noproxy", "*", "--cacert", release.cert, "--oauth2-bearer", token]
     release.network.run(*curl, "-X", "PUT", "-d", "v", f"https://{host}:9334/v1/keys/http")
     client = f"Simple('tcp://{host}:9335', key=bytes.fromhex('{public}'), token='{token}')"

@@ -494,7 +494,7 @@ def test_encrypted_nodes_take_a_key_and_say_what_is_wrong_without(workspace: lib
     for cluster, client in (files[:2], files[2:]):
         lib.run([ctl, "key", "new-cluster", cluster])
         lib.run([ctl, "key", "new", client, "--cluster", cluster])
-    node, plain = workspace.node(cluster_key=files[0]), workspace.node("plain")
+    node, plain = workspace.node(cluster_key=files[0], insecure="yes"), workspace.node("plain")
     with connect(node.endpoint, key=files[1]) as store:
         store.put("x", "1")
     for endpoint, key, says in (

@@ -39,7 +39,7 @@ def test_keys_locks_mirrors_and_workers(workspace):
     dtctl = workspace.program("dtctl")
     lib.run([dtctl, "key", "new-cluster", str(cluster)])
     lib.run([dtctl, "key", "new", str(key), "--cluster", str(cluster)])
-    node = workspace.node(cluster_key=cluster)
+    node = workspace.node(cluster_key=cluster, insecure="yes")
     env = {**os.environ, "PYTHONPATH": str(HERE.parents[1] / "dtkv/client/python")}
     shells = {"aio": PROGRAM, "sync": re.sub(r"async |await |\.aio|asyncio\.run", "", PROGRAM)}
     for system, mode in ("darwin", 0o600), ("win32", 0o666):

@@ -67,7 +67,7 @@ def _encrypted_node(workspace: Workspace, folder: str) -> Node:
     new_key = [workspace.program("dtctl"), "key"]
     run([*new_key, "new-cluster", cluster_key])
     run([*new_key, "new", f"{folder}/alice.key", "--cluster", cluster_key, "--endpoint", address])
-    node = workspace.node("encrypted", start=False, cluster_key=cluster_key)
+    node = workspace.node("encrypted", start=False, cluster_key=cluster_key, insecure="yes")
     node.endpoint = f"tcp://{address}"
     return node.start()
 

@@ -75,7 +75,7 @@ void dtctl_blueprint_write_node (const dtctl_blueprint_t *self, size_t host, dt_
                           s_address (self->hosts[i], self->port).text);
     }
     dt_buffer_printf (out, "\"\nrejoin = yes\n");
-    dt_buffer_printf (out, "\ncluster-key = %s/cluster.key\ninsecure = no\n", s_etc (self));
+    dt_buffer_printf (out, "\ncluster-key = %s/cluster.key\n", s_etc (self));
     dt_buffer_printf (out, "initial-admin = %s\n", curve_key_text (&self->admin, key));
     if (self->gateway_port != 0) {
         dt_buffer_printf (out, "initial-gateway = %s\n", curve_key_text (&self->gateway, key));
@@ -98,7 +98,7 @@ void dtctl_blueprint_write_gateway (const dtctl_blueprint_t *self, size_t host, 
                       name);
     dt_buffer_printf (out, "endpoint = ");
     dtctl_blueprint_write_endpoints (self, host, out);
-    dt_buffer_printf (out, "\nkey = %s/gateway.key\ninsecure = no\n", s_etc (self));
+    dt_buffer_printf (out, "\nkey = %s/gateway.key\n", s_etc (self));
     dt_buffer_printf (out, "listen = %s://%s\n", self->has_certificates ? "https" : "http",
                       s_listener (name, self->has_certificates, self->gateway_port).text);
     if (self->has_certificates) {

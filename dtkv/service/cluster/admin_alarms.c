@@ -163,21 +163,13 @@ bool admin_alarms_tell (service_caller_t *caller, const dt_group_t *config,
 void admin_alarms_tell_insecure (service_caller_t *caller, const dt_group_t *config,
                                  const admin_node_t *states, const admin_cluster_t *view)
 {
-    dt_buffer_t keyless = {0}; // They have no cluster key.
-    dt_buffer_t plain = {0};   // They have one, and allow-plain is not none.
+    dt_buffer_t plain = {0};
     for (size_t i = 0; i < config->members_count + view->catalog.nodes_count; i++) {
         uint32_t id;
         const admin_node_t *state = s_state_at (config, states, view, i, &id);
-        dt_buffer_t *list = state->started_plain ? &plain : &keyless;
-        if (state->insecure) {
-            dt_buffer_printf (list, "%s%" PRIu32, list->bytes ? ", " : "", id);
+        if (state->insecure && state->started_plain) {
+            dt_buffer_printf (&plain, "%s%" PRIu32, plain.bytes ? ", " : "", id);
         }
-    }
-    if (keyless.bytes > 0) {
-        service_warn (caller,
-                      "anyone who can connect to the following nodes may read and change "
-                      "everything: %.*s (see the settings cluster-key and insecure in dtd --help)",
-                      (int) keyless.bytes, (const char *) keyless.data);
     }
     if (plain.bytes > 0) {
         service_warn (caller,
@@ -185,7 +177,6 @@ void admin_alarms_tell_insecure (service_caller_t *caller, const dt_group_t *con
                       "because their setting allow-plain is not none: %.*s",
                       (int) plain.bytes, (const char *) plain.data);
     }
-    dt_buffer_deinit (&keyless);
     dt_buffer_deinit (&plain);
 }
 
