@@ -125,7 +125,7 @@ def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:
     refused(
         "authentication failed, invalid user ID or password", "--user", "writer:guess", "get", "a"
     )
-    refused("permission denied", "role", "add", "r")
+    refused("dtctl access", "role", "add", "r")
 
     # A token opens each gateway with that key, until rights are taken away.
     token = gateways[0].call(

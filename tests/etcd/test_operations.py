@@ -116,7 +116,8 @@ def test_a_gateway_outlives_its_node_and_reports_a_lost_quorum(workspace: Worksp
 def test_probes_need_no_permission_on_the_keys(workspace: Workspace) -> None:
     guarded = Guarded(workspace)
     key = guarded.add("gateway", "read etcd-auth")
-    gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", key).start()
+    flags = ("--key", key, "--advertise", "http://db1.invalid:2379")
+    gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", *flags).start()
     check_equal(fetch(gateway.url + "/v3/kv/range", {"key": encode("a")})[0], 403)
     expect(gateway.url + "/livez", (200, "ok\n"))
     expect(gateway.url + "/readyz", (200, "ok\n"))
