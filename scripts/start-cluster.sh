@@ -67,6 +67,7 @@ ${secret:+cluster-key = \"$secret\"}
 TEXT
     say "starting node $i, clients on port $(service_port $i), peers on port $(peer_port $i)"
     arguments=(--config "$place/dtd.zpl" --data-dir "$place/node")
+    [ -z "$secret" ] || arguments+=(--initial-admin "$admin")
     offer console $(($(service_port $i) + 2))
     offer zmq-api $(($(service_port $i) + 3))
     apart "$place/dtd.log" "$dtd" "${arguments[@]}"

@@ -148,7 +148,12 @@ def administer(guarded: Guarded) -> list[tuple[str, str, bool, str]]:
     guarded.admin("access", "rm", "alice")
     local = "the local administrator"
     return [
-        (local, "mkdir", True, "turned access rules on"),
+        (
+            local,
+            "compare_and_set",
+            True,
+            "turned access rules on; added principal admin; granted admin: admin ., key [0-9a-f]{64}",
+        ),
         (
             "admin",
             "compare_and_set",

@@ -131,7 +131,7 @@ def test_the_catalog_follows_rules_that_are_made_again_in_another_group(workspac
     copy = Path(other.data_dir, "cluster_catalog")
     until(lambda: copy.exists() and b"who.alice" in copy.read_bytes(), "node 2 saves the old rules")
     guarded.ask_locally(1, "rm", "-r", "--yes", "@access")
-    guarded.init("--group", "2")
+    guarded.init(os.path.join(guarded.home, ".config/dongting/key"), "--group", "2")
     until(lambda: listed() == (2, True), "the catalog has the rules of group 2")
     until(lambda: b"who.alice" not in copy.read_bytes(), "node 2 saves them")
     for node in (first, other):

@@ -225,7 +225,7 @@ def test_a_new_leader_ends_the_sessions_that_the_old_one_could_not(
         lambda: guarded.admin("group", "set", "2", "read-only=yes", code=None).code == 0,
         "the group is read-only",
     )
-    guarded.admin("access", "rm", "alice")
+    guarded.admin("access", "rm", "alice", "--keep-others")
     check(is_open(), "a read-only group keeps the session")
     leader = int(guarded.admin("--group", "2", "status", "-o", "json").record()["leader"])
     guarded.cluster.nodes[leader].kill()

@@ -265,13 +265,13 @@ def test_a_refusal_does_not_tell_what_is_there(workspace: lib.Workspace) -> None
 def test_what_was_written_before_there_were_rules_gives_nobody_a_right(
     workspace: lib.Workspace,
 ) -> None:
-    guarded = Guarded(workspace)
+    guarded = Guarded(workspace, insecure="yes")
     mallory = guarded.add("mallory", "admin .")
     own = guarded.admin("get", "@access.who.mallory").text
     guarded.ask_locally(1, "rm", "-r", "--yes", "@access")
     guarded.ask(mallory, "put", "-p", "@access.who.mallory", own)  # everybody may do everything
     guarded.ask(mallory, "put", "@access.who.anyone", "admin .")
-    guarded.init()
+    guarded.init(os.path.join(guarded.home, ".config/dongting/key"))
     for key in (mallory, "none"):
         check_equal(guarded.ask(key, "ls", code=None).code, DENIED, key)
     check("mallory" not in guarded.admin("access", "show").text, "who is a principal")

@@ -173,15 +173,16 @@ bool net_knows_rules (net_t *self, const net_client_t *client, const protocol_re
     net_rules_t known = guard->knowledge ? guard->knowledge (guard->argument) : NET_RULES_SURE;
     self->knows_rules = known == NET_RULES_SURE && !guard->is_closed;
     const bool is_closed = guard->is_closed && guard->is_closed (guard->argument);
+    const bool has_none = is_closed && known == NET_RULES_SURE;
     known = is_closed ? NET_RULES_UNKNOWN : known;
     if (client->who == ZAP_ADMINISTRATOR || known >= s_rules_needed (request->operation)) {
         return true;
     }
     net_refuse (self, client, request->id, DT_ERR_NOT_READY,
-                is_closed ? "this encrypted cluster has no access rules yet, so it serves only its "
-                            "admin socket; on a node's machine, run dtctl access init FILE"
-                          : "this node has not yet learned from its cluster whether there are "
-                            "access rules; try again soon, or use its admin socket");
+                has_none ? "this encrypted cluster has no access rules yet, so it serves only its "
+                           "admin socket; on a node's machine, run dtctl access init FILE"
+                         : "this node has not yet learned from its cluster whether there are "
+                           "access rules; try again soon, or use its admin socket");
     return false;
 }
 
