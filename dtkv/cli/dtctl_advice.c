@@ -68,9 +68,11 @@ static void s_append_command (dt_buffer_t *text, const char *command, const char
     }
     const char *dot = strrchr (pattern, '.');
     const char *name = dot ? dot + 1 : pattern;
-    dt_buffer_printf (text, "dtctl %s %.*s", command, dot ? (int) (dot - pattern) : 1,
+    const bool removes_all = name == star && strcmp (command, "rm") == 0;
+    dt_buffer_printf (text, "%s%s %.*s", removes_all ? "dtctl rm --all" : "dtctl ",
+                      removes_all ? "" : command, dot ? (int) (dot - pattern) : 1,
                       dot ? pattern : ".");
-    if (name < star || strcmp (command, "rm") == 0) {
+    if (name < star) {
         dt_buffer_printf (text, " --prefix '%.*s'", (int) (star - name), name);
     }
     if (name == star && dot && strcmp (command, "rm") == 0) {

@@ -154,7 +154,7 @@ static void s_hint_guard (dt_buffer_t *text, int code)
     if (*s_guard && (code == DT_FENCED || code == DT_SPANS_GROUPS)) {
         dt_buffer_printf (text,
                           "; writes are guarded by the lock %s (DTCTL_GUARD or --guard), %s; to "
-                          "write without the guard, unset DTCTL_GUARD or give --guard ''",
+                          "write without the guard, unset DTCTL_GUARD or give --guard none",
                           s_guard,
                           code == DT_FENCED ? "and are refused once that lock is no longer held"
                                             : "which must be in the keys' group below feature level 11");

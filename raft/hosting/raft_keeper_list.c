@@ -108,8 +108,8 @@ static void s_warn_of_old_backup (raft_keeper_t *self)
     if (ids.bytes > 0) {
         self->warn_old_list_ns = fiber_now_ns () + WARN_AGAIN_NS;
         dt_log_warn (self->env, actor_name (self->actor),
-                     "a client older than 0.3.0 has listed this node's groups. If that is `dtctl "
-                     "snapshot save --all`, its backup lacks at least these groups of other nodes: "
+                     "a client older than 0.3.0 has listed this node's groups. If it is taking "
+                     "a backup, that lacks at least these groups of other nodes: "
                      "%.*s%s. Use `dtctl backup save` of version 0.3.0 or later",
                      (int) ids.bytes, (const char *) ids.data, id != 0 ? " and more" : "");
     }

@@ -80,7 +80,8 @@ def test_what_dtctl_writes_under_a_lock_is_refused_once_it_has_passed_on(workspa
         said = node.ctl(*write, env=late, code=4).err
         check(f"guarded by the lock {guard} (DTCTL_GUARD" in said, said)
     check_equal(node.ctl("get", "k", env=late).out, b"1", "value")
-    node.ctl("put", "k", "2", "--guard", "", env=late)
+    node.ctl("put", "k", "2", "--guard", "none", env=late)
+    node.ctl("put", "k", "3", env={**late, "DTCTL_GUARD": ""}, code=2)
     node.ctl("put", "k", "2", "--guard", "jobs.lock", code=2)
 
 

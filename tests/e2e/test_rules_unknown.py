@@ -352,7 +352,14 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
     guarded.run("--endpoint", node.endpoint, "snapshot", "save", stolen)
     # The manual's way to rules of its own.
     guarded.ask_locally(2, "rm", "-r", "--yes", "@access")
-    guarded.ask_locally(2, "access", "init", "--cluster", guarded.cluster_key)
+    guarded.ask_locally(
+        2,
+        "access",
+        "init",
+        f"{guarded.home}/.config/dongting/key",
+        "--cluster",
+        guarded.cluster_key,
+    )
     for _ in range(2):
         check(not reads(guarded, alice), "the old rules are gone")
         check_denied(guarded, nobody, "node", "settings")
@@ -385,10 +392,17 @@ def test_a_restored_directory_has_the_newest_rules_that_its_node_knew(
     old.stop()
     guarded.cluster.nodes[1].stop()
 
-    for name, flags in (("all", ()), ("named", ("--groups", "103"))):
-        said = restore_directory(guarded, old.data_dir, name, *flags)
-        check("gets the access rules from the file access_rules" in said, said)
-        check(reads(guarded, alice) and not reads(guarded, bob), "only Alice reads")
+    restore = [
+        workspace.program("dtd"),
+        "--restore",
+        old.data_dir,
+        "--data-dir",
+        f"{workspace.path}/all",
+    ]
+    check("group 1 is left out" in lib.run(restore, code=1).err, "the node lacks the first group")
+    said = restore_directory(guarded, old.data_dir, "named", "--groups", "103")
+    check("gets the access rules from the file access_rules" in said, said)
+    check(reads(guarded, alice) and not reads(guarded, bob), "only Alice reads")
     node = guarded.cluster.nodes[2]
     node.stop()
     os.remove(os.path.join(node.data_dir, "access_rules"))

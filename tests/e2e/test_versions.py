@@ -396,7 +396,7 @@ def test_a_key_that_revert_skips_keeps_its_type(workspace: Workspace) -> None:
     node = _keeping(workspace)
     for path in ("v.a", "plain"):
         node.ctl(
-            "apply", "-", "--format", "yaml", "--to", path, stdin=b"{n: 1, b: true, m: {x: 1}}"
+            "apply", "-", "--format", "yaml", "--to", path, stdin=b"{b: true, m: {x: 1}, n: 1}"
         )
         index = _put(node, f"{path}.s a")
         _run(node, f"rm {path}.n")

@@ -119,7 +119,7 @@ static int s_take_source (dtctl_t *self, bool is_partitioned, dt_bytes_t *source
         return dtctl_usage (self, "a partitioned topic cannot be a change feed");
     }
     if ((text || ends) && self->guard_count > 0) {
-        return dtctl_usage (self, "a lock cannot guard the change of a source: give --guard ''");
+        return dtctl_usage (self, "a lock cannot guard the change of a source: give --guard none");
     }
     return text ? dtctl_take_path (self, text, false, source) : 0;
 }

@@ -42,7 +42,7 @@ const dtctl_flag_t dtctl_global_flags[] = {
     {"min-index", 0, "INDEX", "make reads wait until the node has applied the log up to this index",
      false},
     {"guard", 0, "LOCK=TOKEN",
-     "write only if the lock LOCK is still held with the fencing token TOKEN", true},
+     "write only if the lock LOCK is still held with the fencing token TOKEN; or `none`", true},
     {"session", 0, "ID", "send writes in session ID; needed to create or change keys that it owns",
      false},
     {"no-color", 0, NULL, "do not use colours on a terminal", false},

@@ -78,7 +78,12 @@ static int s_take_environment (dtctl_t *self)
             value = getenv ("DTCTL_ENDPOINTS"); // as the flag may be written, too
         }
         char *bare = s_bare (value && strcmp (flag->name, "help") != 0 ? value : "");
-        if (*bare && (flag->value || strcmp (bare, "1") == 0 || strcmp (bare, "true") == 0)) {
+        if (value && !*bare && strcmp (flag->name, "guard") == 0 &&
+            !dtctl_args_has (&self->args, "guard")) {
+            rc = dtctl_usage (self, "environment variable %s is empty: unset it, or set it to none",
+                              name);
+        } else if (*bare &&
+                   (flag->value || strcmp (bare, "1") == 0 || strcmp (bare, "true") == 0)) {
             dtctl_args_default (&self->args, flag->name, bare);
         } else if (*bare && strcmp (bare, "0") != 0 && strcmp (bare, "false") != 0) {
             rc = dtctl_usage (self, "environment variable %s is '%s': give 1 or 0", name, bare);
@@ -107,10 +112,12 @@ static int s_take_choice (dtctl_t *self, const char *flag, const char *const wor
 static int s_take_guards (dtctl_t *self)
 {
     const char *text = dtctl_args_value (&self->args, "guard");
+    text = text && strcmp (text, "none") == 0 ? NULL : text;
     dtctl_fail_set_context (self->command, text);
     for (const char *each = NULL; (each = dtctl_args_next (&self->args, "guard", each));) {
         if (!*each) {
-            return dtctl_usage (self, "--guard is empty; give LOCK=TOKEN, or leave the flag out");
+            return dtctl_usage (
+                self, "--guard is empty; give LOCK=TOKEN, or none to write without a guard");
         }
     }
     while (text && *text) {

@@ -180,7 +180,7 @@ static bool s_may_hold_secret (document_secrets_t *secrets, const char *text)
     static const char *const readers[] = {"get", "ls", "secret", "rm", "log", "diff", "watch",
                                           "mv",  "export", "revert", "versions", "mkdir"};
     const char *scheme = strstr (text, "://");
-    bool may = strstr (text, " --secr") || strstr (text, "PRIVATE KEY") ||
+    bool may = strstr (text, "--secret") || strstr (text, "PRIVATE KEY") ||
                (scheme && strchr (scheme, '@'));
     dt_buffer_t buffer = {0};
     dtctl_words_t words;

@@ -80,7 +80,7 @@ export function importFile(directory) {
     h('label', {}, 'File', file),
     h('label', {}, 'Format', format),
     h('label', {}, prune, 'Remove the keys that the file lacks'),
-    h('label', {}, ordered, 'Keep the order of names, instead of sorting them'),
+    h('label', {}, ordered, 'Keep the order of sorted names too, so that new keys come last'),
     h('label', {}, expand, 'In a .env file, expand references to variables'),
     h('label', {}, 'Spring profiles', profile),
     h('p.dim', {}, 'You can undo an import only if the path keeps versions.'),

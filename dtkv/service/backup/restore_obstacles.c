@@ -40,10 +40,10 @@ void restore_obstacles_tell (restore_t *self)
         const restore_part_t *part = &self->parts[i];
         for (size_t j = 0; j < part->plan.obstacles_count; j++) {
             const restore_obstacle_t *obstacle = &part->plan.obstacles[j];
-            if (obstacle->is_mount && !backup_reader_is_file (self->reader)) {
+            const uint64_t count = obstacle->keys + (self->is_keys_only ? 0 : obstacle->topics);
+            if (count == 0 || (obstacle->is_mount && !backup_reader_is_file (self->reader))) {
                 continue;
             }
-            const uint64_t count = obstacle->keys + obstacle->topics;
             const dt_bytes_t path = s_path (self, part, obstacle);
             self->left_out += count;
             if (paths++ < NAMED_MAX) {

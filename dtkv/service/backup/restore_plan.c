@@ -140,6 +140,10 @@ static restore_obstacle_t *s_add_obstacle (restore_plan_t *self, restore_obstacl
 
 void restore_obstacle_count (restore_obstacle_t *self, const dtkv_node_t *saved)
 {
+    // An empty root stands in for a subtree that the backup does not have.
+    if (saved->name_bytes == 0 && dtkv_node_directory (saved)->descendants == 0) {
+        return;
+    }
     restore_plan_t plan;
     restore_plan_init (&plan, saved, false, false);
     restore_plan_end (&plan);
