@@ -31,6 +31,7 @@ static void s_follow_level (dtkv_store_t *self)
     tree->splices_types = self->agreed.splices_types;
     tree->has_timer_turns = self->agreed.has_timer_turns;
     tree->has_many_rates = self->agreed.has_many_rates;
+    tree->has_level_13 = self->agreed.has_level_13;
     self->types.carries_marks = self->agreed.carries_marks;
     tree->rules = self->agreed.has_level_11 ? &self->access : NULL;
     DTKV_CALL (DTKV_ENTRY_ORDER, hooks->follow_level, self);

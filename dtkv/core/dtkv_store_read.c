@@ -237,7 +237,9 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         dtkv_store_needs_survey (self, request.session.id)) {
         noting->obstacle = RAFT_OBSTACLE_SESSION;
     }
-    return operation == PROTOCOL_RANGE_LIST ? dtkv_store_expect_page (self, reply, code) : code;
+    const bool has_pages = operation == PROTOCOL_RANGE_LIST ||
+                           (operation == PROTOCOL_LIST && request.list.wants_moment);
+    return has_pages ? dtkv_store_expect_page (self, reply, code) : code;
 }
 
 raft_obstacle_t dtkv_store_obstacle (const dtkv_store_t *self)

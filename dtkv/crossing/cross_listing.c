@@ -206,7 +206,9 @@ static void s_conclude (s_listing_t *self)
 static void s_check (s_listing_t *self)
 {
     dt_assert (self->unchecked == 0);
-    for (size_t at = 0; at + 1 < self->count && !self->has_conflict; at++) {
+    const bool is_past = self->list.list.moment.bytes > 0; // It was checked for the first page.
+    self->has_conflict &= !is_past;
+    for (size_t at = 0; at + 1 < self->count && !self->has_conflict && !is_past; at++) {
         const s_directory_t *directory = s_directory (self, at);
         const bool is_held = directory->held_in == directory->group;
         self->unchecked++;

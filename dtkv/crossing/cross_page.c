@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_moment.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
@@ -26,6 +27,8 @@ typedef struct s_level {
 struct cross_page {
     const dtkv_request_t *request;
     bool counts;
+    bool is_full;       // More follows the page.
+    dt_buffer_t moment; // Of the groups that have answered, if the list asks for a new one.
     s_level_t *level;   // Owned: the lowest.
     uint32_t mounts;    // How many the walk has come to.
     uint64_t counted;   // Without being listed.
@@ -70,11 +73,17 @@ static void s_next_mount (s_level_t *level)
     level->mount.group = (uint32_t) msgpack_cursor_uint_max (&level->mounts, UINT32_MAX);
 }
 
+static bool s_makes_moment (const cross_page_t *self)
+{
+    return self->request->list.wants_moment && self->request->list.moment.bytes == 0;
+}
+
 static int s_enter (cross_page_t *self, bool is_item, msgpack_slice_t node)
 {
     s_level_t *above = self->level;
     if (self->mounts++ == DTKV_CROSS_PAGE_MOUNTS_MAX) {
-        return is_item ? DTKV_SUCCESS : DTKV_MOUNT_POINT;
+        self->is_full = true;
+        return is_item && !s_makes_moment (self) ? DTKV_SUCCESS : DTKV_MOUNT_POINT;
     }
     self->level = dt_malloc (sizeof *self->level);
     *self->level =
@@ -151,7 +160,17 @@ static bool s_continues_in (const cross_page_t *self, msgpack_slice_t top)
     return dtkv_path_is_below (self->last.data, self->last.bytes, top.data, top.bytes);
 }
 
-// The listing has ended if no level is left afterwards.
+// The page is full. A new moment still needs an index from each directory that follows.
+static int s_walk_rest (cross_page_t *self)
+{
+    self->is_full = true;
+    while (self->level && self->level->mount.group == 0) {
+        s_leave (self);
+    }
+    return self->level && s_makes_moment (self) ? s_enter (self, false, (msgpack_slice_t){0})
+                                                : DTKV_SUCCESS;
+}
+
 static int s_walk (cross_page_t *self)
 {
     for (s_level_t *level; (level = self->level);) {
@@ -188,7 +207,7 @@ static int s_walk (cross_page_t *self)
             break;
         }
     }
-    return DTKV_SUCCESS;
+    return self->level ? s_walk_rest (self) : DTKV_SUCCESS;
 }
 
 int cross_page_take (cross_page_t *self, const dtkv_verdict_t *verdict)
@@ -204,13 +223,19 @@ int cross_page_take (cross_page_t *self, const dtkv_verdict_t *verdict)
         return level->above && is_replaced ? DTKV_MOUNT_POINT : (int) vote.code;
     }
     s_open (self, vote.reply, verdict->list);
+    if (s_makes_moment (self)) {
+        dtkv_moment_add (&self->moment, vote.group, verdict->index);
+    }
+    if (self->is_full) {
+        return s_walk_rest (self);
+    }
     if (level->above) {
         msgpack_write_uint (&self->groups, vote.group);
         self->answers++;
     }
     if (level->is_item && !s_add (self, level->directory.path,
                                   s_describe (level->node, verdict->findings, &self->path))) {
-        return DTKV_SUCCESS;
+        return s_walk_rest (self);
     }
     return s_walk (self);
 }
@@ -218,17 +243,22 @@ int cross_page_take (cross_page_t *self, const dtkv_verdict_t *verdict)
 cross_directory_t cross_page_wanted (const cross_page_t *self, dt_buffer_t *body)
 {
     const msgpack_slice_t path = self->level->directory.path;
-    dt_assert (dtkv_page_has_room (&self->page));
-    msgpack_write_array (body, 5);
+    const msgpack_slice_t moment = self->request->list.moment;
+    dt_assert (self->is_full || dtkv_page_has_room (&self->page));
+    msgpack_write_array (body, moment.bytes > 0 ? 7 : 5);
     s_write_bytes (body, path);
     msgpack_write_uint (body, self->request->flags);
-    msgpack_write_uint (body, self->page.items_max - self->page.count);
+    msgpack_write_uint (body, self->is_full ? 1 : self->page.items_max - self->page.count);
     msgpack_write_uint (body,
                         dtkv_most (dtkv_left (self->page.bytes_max, cross_page_bytes (self)), 1));
     if (self->last.bytes > path.bytes && s_continues_in (self, path)) {
         s_write_bytes (body, s_relative (dtkv_slice_of (&self->last), path.bytes));
     } else {
         msgpack_write_nil (body);
+    }
+    if (moment.bytes > 0) {
+        msgpack_write_nil (body);
+        s_write_bytes (body, moment);
     }
     return self->level->directory;
 }
@@ -244,7 +274,7 @@ msgpack_slice_t cross_page_finish (cross_page_t *self)
 {
     dt_buffer_t *reply = &self->reply;
     dtkv_page_close (&self->page);
-    if (self->level) {
+    if (self->is_full) {
         s_write_bytes (reply, s_relative (dtkv_slice_of (&self->last), self->request->path.bytes));
     } else {
         msgpack_write_nil (reply);
@@ -253,6 +283,10 @@ msgpack_slice_t cross_page_finish (cross_page_t *self)
     msgpack_write_uint (reply, 0);
     msgpack_write_array (reply, self->answers);
     dt_buffer_append (reply, self->groups.data, self->groups.bytes);
+    if (self->request->list.wants_moment) {
+        s_write_bytes (reply, s_makes_moment (self) ? dtkv_slice_of (&self->moment)
+                                                    : self->request->list.moment);
+    }
     return dtkv_slice_of (reply);
 }
 
@@ -267,7 +301,7 @@ cross_page_t *cross_page_new (const dtkv_request_t *request, uint32_t home)
     if (request->after.bytes > 0 && !self->counts) {
         (void) s_join (&self->last, top, request->after);
     }
-    msgpack_write_array (&self->reply, 5);
+    msgpack_write_array (&self->reply, request->list.wants_moment ? 6 : 5);
     dtkv_page_open (&self->page, &self->reply, request->items_max, request->bytes_max);
     return self;
 }
@@ -281,6 +315,7 @@ void cross_page_destroy (cross_page_t **self_p)
             s_leave (self);
         }
         dt_buffer_deinit (&self->groups);
+        dt_buffer_deinit (&self->moment);
         dt_buffer_deinit (&self->last);
         dt_buffer_deinit (&self->path);
         dt_buffer_deinit (&self->reply);

@@ -1,7 +1,7 @@
 // cross_page - puts one page of a recursive list together from the pages of several groups (ADR 0113).
 //
 // It walks the subtree in order, and asks for a mounted directory when it gets there. So it needs only the
-// groups that the page shows. A count needs all of them. Pure.
+// groups that the page shows. A count needs all of them, and so does a new moment (dtkv_moment.h). Pure.
 
 #ifndef CROSS_PAGE_H
 #define CROSS_PAGE_H

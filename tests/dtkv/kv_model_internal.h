@@ -64,6 +64,7 @@ struct kv_model {
     bool attaches;             // and is attached to that owner
     bool needs_figures;        // A quota that spans groups has refused the present write.
     bool transaction;          // in one
+    dt_buffer_t tested;        // of kv_model_tested_t, borrowed from the transaction
     size_t transaction_before; // bytes of its reply before the operation's
     size_t reply_before;       // bytes of the reply that come before an item's node
     size_t reply_end;          // the reply must not grow beyond by a previous node; 0: no limit

@@ -232,6 +232,21 @@ bool kv_model_txn_child (const kv_model_t *self, msgpack_slice_t path, size_t i,
     return false;
 }
 
+void kv_model_txn_note (const kv_model_t *self, msgpack_slice_t path, uint64_t bound,
+                        bool has_children, dt_buffer_t *tested)
+{
+    if (self->agreed.has_level_13 && kv_model_count_below (self, path.data, path.bytes)) {
+        const uint64_t own = kv_model_find (self, path.data, path.bytes)->modify_index;
+        const kv_model_tested_t item = {path, bound ? bound - 1 : own, has_children};
+        dt_buffer_append (tested, &item, sizeof item);
+    }
+}
+
+void kv_model_txn_heed (kv_model_t *self, dt_buffer_t tested)
+{
+    self->tested = tested;
+}
+
 bool kv_model_txn_token (const kv_model_t *self, msgpack_slice_t path, uint64_t token)
 {
     return !kv_model_find_lock (self, path) && kv_model_grant_of (self, path, token);

@@ -265,7 +265,27 @@ static const kv_object_t *s_chosen (const kv_object_t *body, bool hold)
     return branch ? branch : &nothing;
 }
 
-static int s_judge (const kv_model_t *model, const kv_object_t *body, uint64_t *looks, bool *hold)
+static void s_note (const kv_model_t *model, const kv_object_t *condition, dt_buffer_t *tested)
+{
+    const uint64_t kind = condition->items[0].number;
+    const msgpack_slice_t path = condition->items[1].bytes;
+    if (kind == DTKV_IF_VERSION || kind == DTKV_IF_MODIFY_INDEX || kind == DTKV_IF_CHILD_VERSION) {
+        kv_model_txn_note (model, path, 0, kind == DTKV_IF_CHILD_VERSION, tested);
+    } else if (kind >= DTKV_IF_COMPARE) {
+        const kv_object_t *operand = condition->items[2].items;
+        const uint64_t what = operand[0].number;
+        if (what == DTKV_WHAT_MODIFY_INDEX && operand[1].number == DTKV_RELATION_LESS) {
+            kv_model_txn_note (model, path, operand[2].number, false, tested);
+        } else if (kind == DTKV_IF_COMPARE &&
+                   (what == DTKV_WHAT_MODIFY_INDEX || what == DTKV_WHAT_VERSION)) {
+            kv_model_txn_note (model, path, 0, false, tested);
+        }
+    }
+}
+
+// `tested` may be NULL.
+static int s_judge (const kv_model_t *model, const kv_object_t *body, uint64_t *looks, bool *hold,
+                    dt_buffer_t *tested)
 {
     *hold = true;
     int code = 0;
@@ -276,19 +296,23 @@ static int s_judge (const kv_model_t *model, const kv_object_t *body, uint64_t *
         } else {
             *hold = s_holds (model, condition);
         }
+        if (tested && *hold && !code) {
+            s_note (model, condition, tested);
+        }
     }
     return code;
 }
 
 // Can all conditions that matter be judged?
-static int s_judge_all (const kv_model_t *model, const kv_object_t *body, uint64_t *looks)
+static int s_judge_all (const kv_model_t *model, const kv_object_t *body, uint64_t *looks,
+                        dt_buffer_t *tested)
 {
     bool hold;
-    int code = s_judge (model, body, looks, &hold);
+    int code = s_judge (model, body, looks, &hold, tested);
     const kv_object_t *branch = s_chosen (body, hold);
     for (uint32_t i = 0; i < branch->count && !code; i++) {
         if (branch->items[i].items[0].number == PROTOCOL_TRANSACTION) {
-            code = s_judge_all (model, &branch->items[i].items[1], looks);
+            code = s_judge_all (model, &branch->items[i].items[1], looks, tested);
         }
     }
     return code;
@@ -335,7 +359,7 @@ static int s_run (const s_run_t *self, const kv_object_t *body, size_t start, dt
 {
     bool hold;
     uint64_t looks = UINT64_MAX;
-    (void) s_judge (self->before, body, &looks, &hold);
+    (void) s_judge (self->before, body, &looks, &hold, NULL);
     const kv_object_t *branch = s_chosen (body, hold);
     msgpack_write_array (reply, 2);
     msgpack_write_bool (reply, hold);
@@ -373,14 +397,19 @@ static int s_run (const s_run_t *self, const kv_object_t *body, size_t start, dt
 int kv_model_txn_run (kv_model_t *model, const kv_model_t *before, uint64_t looks,
                       const kv_object_t *body, size_t end, dt_buffer_t *reply)
 {
-    int code = s_judge_all (before, body, &looks);
+    dt_buffer_t tested = {0};
+    int code = s_judge_all (before, body, &looks, &tested);
     if (code) {
+        dt_buffer_deinit (&tested);
         msgpack_write_nil (reply);
         return code;
     }
     const size_t start = reply->bytes;
     dt_buffer_t whole = {0};
+    kv_model_txn_heed (model, tested);
     code = s_run (&(s_run_t){model, before, end}, body, start, &whole);
+    kv_model_txn_heed (model, (dt_buffer_t){0});
+    dt_buffer_deinit (&tested);
     dt_buffer_append (reply, whole.data, whole.bytes);
     dt_buffer_deinit (&whole);
     return code;

@@ -27,6 +27,19 @@ typedef struct {
     uint64_t numbers[9]; // by kind of condition, and the owner
 } kv_model_facts_t;
 
+// A true condition on a directory, which covers what is below it up to an index.
+typedef struct {
+    msgpack_slice_t path;
+    uint64_t index;
+    bool has_children; // and up to the creation of the newest child
+} kv_model_tested_t;
+
+// Add a true condition to a list of those, if it is one. `bound`: what the modify index is less than; or 0.
+void kv_model_txn_note (const kv_model_t *self, msgpack_slice_t path, uint64_t bound,
+                        bool has_children, dt_buffer_t *tested);
+// Have recursive removals heed such a list, until the next call.
+void kv_model_txn_heed (kv_model_t *self, dt_buffer_t tested);
+
 int kv_model_txn_decode (const kv_model_t *self, uint16_t operation, const kv_object_t *body);
 // `before`: bytes of the whole reply that come before this one's.
 int kv_model_txn_operation (kv_model_t *self, uint16_t operation, const kv_object_t *body,

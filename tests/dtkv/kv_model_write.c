@@ -5,7 +5,9 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_result.h"
+#include "tests/dtkv/kv_model_txn.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -87,6 +89,15 @@ static int s_sequential (kv_model_t *self, msgpack_slice_t base, const msgpack_s
 int kv_model_put (kv_model_t *self, msgpack_slice_t path, msgpack_slice_t value, uint64_t flags,
                   dt_buffer_t *body)
 {
+    if (self->agreed.has_level_13 && (flags & PROTOCOL_FLAG_KEEP_TTL) && !self->owner &&
+        !self->ttl_ms) {
+        if (flags & (PROTOCOL_FLAG_CONVERT | PROTOCOL_FLAG_SEQUENTIAL)) {
+            return kv_model_nil (body, DTKV_CLIENT_REQ_ERROR);
+        }
+        if (!kv_model_find (self, path.data, path.bytes)) {
+            return kv_model_nil (body, DTKV_NOT_FOUND);
+        }
+    }
     if (flags & PROTOCOL_FLAG_SEQUENTIAL) {
         return s_sequential (self, path, &value, flags, body);
     }
@@ -162,6 +173,33 @@ int kv_model_mkdir (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_b
     return kv_model_nil (body, code);
 }
 
+// 0, or why the transaction's conditions on a directory do not cover what is below it.
+static int s_judge_tested (const kv_model_t *self, msgpack_slice_t path, size_t below)
+{
+    const kv_model_tested_t *items = (const void *) self->tested.data;
+    bool is_tested = false, has_children = false;
+    uint64_t known = 0, newest = 0;
+    for (size_t i = 0; i < self->tested.bytes / sizeof *items; i++) {
+        if (dtkv_bytes_compare (items[i].path.data, items[i].path.bytes, path.data, path.bytes) == 0) {
+            is_tested = true;
+            has_children |= items[i].has_children;
+            known = items[i].index > known ? items[i].index : known;
+        }
+    }
+    if (!is_tested || below > self->limits.range_items_max) {
+        return is_tested ? DTKV_BATCH_TOO_LARGE : 0;
+    }
+    for (const kv_model_node_t *node = self->nodes + 1; node < self->nodes + self->count; node++) {
+        if (kv_model_below (node, path.data, path.bytes) &&
+            node->modify_index != self->entry->index) {
+            const bool is_child = kv_model_parent_bytes (node->path, node->path_bytes) == path.bytes;
+            newest = node->modify_index > newest ? node->modify_index : newest;
+            known = has_children && is_child && node->create_index > known ? node->create_index : known;
+        }
+    }
+    return newest > known ? DTKV_CAS_MISMATCH : 0;
+}
+
 int kv_model_remove (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_buffer_t *body)
 {
     if (path.bytes == 0) {
@@ -189,6 +227,10 @@ int kv_model_remove (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_
     uint64_t cost = below && !self->agreed.large_removals ? below + 1 : 0;
     if (cost <= self->removals_left && kv_model_lock_below (self, path)) {
         return kv_model_nil (body, DTKV_IS_LOCK_NODE);
+    }
+    const int code = cost <= self->removals_left ? s_judge_tested (self, path, below) : 0;
+    if (code) {
+        return kv_model_nil (body, code);
     }
     if (cost > self->removals_left || !kv_model_previous (self, node, flags, body)) {
         return kv_model_nil (body, DTKV_BATCH_TOO_LARGE);

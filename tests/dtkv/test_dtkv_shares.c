@@ -254,7 +254,7 @@ START_TEST (jobs_stay_within_the_quota_and_the_share_of_their_directory)
     DO (QUEUE_REMOVE, SUCCESS, "['t.a.t.q']");
     permit_rules ("@quota.t/a", "keys 1000");
     DO (TOPIC_SET, SUCCESS_OVERWRITE, "['t.a.t' 2 [0 0 0 0]]");
-    ck_assert_uint_eq (s_reject_all ("t.a.t.q") + s_reject_all ("t.a.t.r"), 250000 * 9 / 16);
+    ck_assert_uint_eq (s_reject_all ("t.a.t.p") + s_reject_all ("t.a.t.r"), 250000 * 9 / 16);
     ck_assert_uint_eq (s_reject_all ("t.a.t.s"), PROTOCOL_QUEUE_JOBS_ASSURED);
     permit_ask_as (BOB);
     s_publish ("t.b.t", 5);

@@ -218,7 +218,7 @@ typedef enum {
     X (MKDIR,              71, mkdir,             WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    SMALL,   \
        DATA, "[ path, flags ? ]") \
     X (LIST,               72, list,              READ,   READ,    NO,         FIRST,    ONE,     TRANSACTION, NO,     NONE,    \
-       PORT, "[ path, flags ?, items-max ?, bytes-max ?, after ?, across ? ]") \
+       PORT, "[ path, flags ?, items-max ?, bytes-max ?, after ?, across ?, moment ? ]") \
     X (BATCH_GET,          73, batch_get,         READ,   READ,    NO,         FIRST,    ITEMS,   TRANSACTION, NO,     NONE,    \
        PORT, "[ [ path ... ], flags ? ]") \
     X (BATCH_PUT,          74, batch_put,         WRITE,  WRITE,   SEQUENTIAL, FIRST,    ITEMS,   BOTH,        YES,    ANY,     \

@@ -30,6 +30,7 @@ enum {
 #define PROTOCOL_TOPIC_TIMERS     "@timers"
 #define PROTOCOL_TOPIC_PRODUCERS  "@producers"
 #define PROTOCOL_TOPIC_SOURCE_KEY "@source"
+#define PROTOCOL_TOPIC_REMOVED    "@removed"
 
 // The key that marks a directory as a partitioned topic.
 #define PROTOCOL_PARTITIONS_KEY "partitions"

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_moment.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/tree/dtkv_cost.h"
@@ -20,6 +21,7 @@ typedef struct {
     uint64_t looks;   // nodes it may still look at
     dt_buffer_t last; // name of the last node looked at
     bool more;        // there are nodes behind it
+    dtkv_moment_t *since; // What differs from the state that it shows.
 } s_page_t;
 
 static void s_set_last (s_page_t *self, const uint8_t *name, size_t bytes)
@@ -110,6 +112,53 @@ static bool s_look (s_page_t *self, const uint8_t *name, size_t bytes, const dtk
     return s_add (self, name, bytes, node);
 }
 
+// The same for what was at a path before an event.
+static bool s_look_before (s_page_t *self, msgpack_slice_t name, const dtkv_event_t *event)
+{
+    const uint32_t flags = self->request->flags;
+    const uint8_t *image = dtkv_event_before (event);
+    const size_t bytes = event->before_bytes, start = self->reply->bytes;
+    if (bytes == 0 ||
+        ((flags & PROTOCOL_FLAG_DIRECTORIES_ONLY) && !dtkv_image_group (image, bytes) &&
+         !(dtkv_image_flags (image, bytes) & DTKV_NODE_DIRECTORY))) {
+        return true;
+    }
+    self->more = !dtkv_page_has_room (&self->page);
+    if (!self->more) {
+        msgpack_write_array (self->reply, flags & PROTOCOL_FLAG_KEYS_ONLY ? 1 : 2);
+        msgpack_write_bin (self->reply, name.data, (uint32_t) name.bytes);
+        if (!(flags & PROTOCOL_FLAG_KEYS_ONLY)) {
+            dtkv_image_write (self->reply, image, bytes, true, flags & PROTOCOL_FLAG_META);
+        }
+        self->more = !dtkv_page_keep (&self->page, start);
+    }
+    if (!self->more) {
+        s_set_last (self, name.data, name.bytes);
+    }
+    return !self->more;
+}
+
+// Look at the changed paths up to a node, and at the node unless it is one of them. A NULL node comes after
+// all paths. False: the page has ended.
+static bool s_visit (s_page_t *self, const uint8_t *name, size_t bytes, const dtkv_node_t *node)
+{
+    dtkv_moment_t *since = self->since;
+    const size_t skip = self->request->path.bytes + (self->request->path.bytes > 0);
+    while (since->at < since->count) {
+        const dtkv_event_t *event = since->events[since->at].event;
+        const msgpack_slice_t changed = {event->path + skip, event->path_bytes - skip};
+        const int order = node ? dtkv_path_compare (changed.data, changed.bytes, name, bytes) : -1;
+        if (order > 0) {
+            break;
+        }
+        since->at = dtkv_events_path_end (since->events, since->count, since->at);
+        if (!s_look_before (self, changed, event) || order == 0) {
+            return !self->more;
+        }
+    }
+    return !node || s_look (self, name, bytes, node);
+}
+
 static void s_fill_children (s_page_t *self, const dtkv_directory_t *directory)
 {
     const dtkv_order_t *children = &directory->children;
@@ -119,7 +168,7 @@ static void s_fill_children (s_page_t *self, const dtkv_directory_t *directory)
         position = dtkv_order_next (children, position);
     }
     for (const dtkv_node_t *node; (node = dtkv_order_at (children, position));) {
-        if (!s_look (self, dtkv_node_name (node), node->name_bytes, node)) {
+        if (!s_visit (self, dtkv_node_name (node), node->name_bytes, node)) {
             return;
         }
         position = dtkv_order_next (children, position);
@@ -137,7 +186,7 @@ static void s_fill_subtree (s_page_t *self, const dtkv_directory_t *directory)
         dtkv_walk_seek (&walk, self->request->after.data, self->request->after.bytes);
     }
     for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
-        if (!s_look (self, walk.path.data, walk.path.bytes, node)) {
+        if (!s_visit (self, walk.path.data, walk.path.bytes, node)) {
             break;
         }
         if (self->request->flags & PROTOCOL_FLAG_DIRECTORIES_ONLY) {
@@ -189,10 +238,11 @@ static void s_fill_mounts (s_page_t *self)
 }
 
 static void s_page (const dtkv_view_t *view, const dtkv_request_t *request,
-                    const dtkv_directory_t *directory, dt_buffer_t *reply)
+                    const dtkv_directory_t *directory, dtkv_moment_t *since, dt_buffer_t *reply)
 {
     s_page_t page = {
         .view = view, .request = request, .reply = reply, .looks = view->limits->list_items_max};
+    page.since = since;
     dtkv_page_open (&page.page, reply, request->items_max, request->bytes_max);
     if (request->flags & PROTOCOL_FLAG_MOUNTS_ONLY) {
         s_fill_mounts (&page);
@@ -200,6 +250,9 @@ static void s_page (const dtkv_view_t *view, const dtkv_request_t *request,
         s_fill_subtree (&page, directory);
     } else {
         s_fill_children (&page, directory);
+    }
+    if (!page.more) {
+        (void) s_visit (&page, NULL, 0, NULL);
     }
     dtkv_page_close (&page.page);
     if (page.more) {
@@ -223,6 +276,29 @@ static void s_count (const dtkv_request_t *request, const dtkv_directory_t *dire
                                    : directory->children.nodes);
 }
 
+// What follows is [ nil, moment ], or after `across` only the moment. As above, nothing is an error.
+static void s_decode_moment (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    const uint32_t elements = request->list.crosses_mounts ? 1 : 2;
+    msgpack_cursor_t ahead = decoder->cursor;
+    if (decoder->left < elements || (elements == 2 && !msgpack_cursor_take_nil (&ahead)) ||
+        (request->flags & (PROTOCOL_FLAG_COUNT_ONLY | PROTOCOL_FLAG_MOUNTS_ONLY))) {
+        return;
+    }
+    msgpack_slice_t moment = {0};
+    if (msgpack_cursor_has_bytes (&ahead)) {
+        moment = msgpack_cursor_bytes (&ahead);
+    } else {
+        (void) msgpack_cursor_uint_max (&ahead, 0);
+    }
+    if (ahead.rc == 0) {
+        request->list.wants_moment = true;
+        request->list.moment = moment;
+        decoder->cursor = ahead;
+        decoder->left -= elements;
+    }
+}
+
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->flags = dtkv_decoder_flags (decoder);
@@ -240,43 +316,85 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     msgpack_cursor_t ahead = decoder->cursor;
     if (decoder->left > 0 && msgpack_cursor_bool (&ahead) &&
         dtkv_reach_lists_subtree (PROTOCOL_LIST, request->flags)) {
-        request->crosses_mounts = true;
+        request->list.crosses_mounts = true;
         decoder->cursor = ahead;
         decoder->left--;
     }
+    s_decode_moment (request, decoder);
     if (request->flags & (PROTOCOL_FLAG_KEYS_ONLY | PROTOCOL_FLAG_COUNT_ONLY)) {
         request->rights = PROTOCOL_RIGHT_LIST;
     }
 }
 
-int dtkv_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+// The directory that a list shows, which is empty if it has gone since. Returns 0, or why there is none.
+static int s_find (const dtkv_view_t *view, const dtkv_request_t *request,
+                   const dtkv_event_t *change, const dtkv_directory_t **directory)
 {
+    static const dtkv_directory_t none;
     const dtkv_node_t *node = dtkv_tree_find (view->tree, request->path.data, request->path.bytes);
+    *directory = node && dtkv_node_is_directory (node) ? dtkv_node_directory (node) : &none;
+    if (change ? change->before_bytes == 0 : !node) {
+        return DTKV_NOT_FOUND;
+    }
+    const uint32_t flags =
+        change ? dtkv_image_flags (dtkv_event_before (change), change->before_bytes) : node->flags;
+    return flags & DTKV_NODE_DIRECTORY ? 0 : DTKV_PARENT_NOT_DIR;
+}
+
+static void s_write_moment (const dtkv_view_t *view, msgpack_slice_t given, dt_buffer_t *reply)
+{
+    dt_buffer_t now = {0};
+    dtkv_moment_add (&now, view->tree->group_id, view->applied_index);
+    const msgpack_slice_t moment = given.bytes > 0 ? given : dtkv_slice_of (&now);
+    msgpack_write_bin (reply, moment.data, (uint32_t) moment.bytes);
+    dt_buffer_deinit (&now);
+}
+
+static int s_list (const dtkv_view_t *view, const dtkv_request_t *request, dtkv_moment_t *since,
+                   dt_buffer_t *reply)
+{
+    const dtkv_directory_t *directory;
     uint32_t flags = request->flags;
-    if (!node || !dtkv_node_is_directory (node)) {
-        msgpack_write_nil (reply);
-        return node ? DTKV_PARENT_NOT_DIR : DTKV_NOT_FOUND;
+    const int code = s_find (view, request, since->itself, &directory);
+    if (code) {
+        return dtkv_answer_nil (reply, code);
     }
     const uint64_t uncounted = s_uncounted (view, request);
-    const bool crosses = request->crosses_mounts && s_is_alone (view);
+    const bool crosses = request->list.crosses_mounts && s_is_alone (view);
+    const bool has_moment = request->list.wants_moment && s_is_alone (view);
     if (crosses && s_mounted (view, &request->path) > 0) {
         return dtkv_answer_nil (reply, DTKV_MOUNT_POINT);
     }
-    msgpack_write_array (reply, crosses ? 5 : uncounted ? 4 : 3);
+    const uint32_t elements = has_moment ? 6 : crosses ? 5 : uncounted ? 4 : 3;
+    msgpack_write_array (reply, elements);
     // How many directories or mount points there are nobody keeps: they are counted.
     if ((flags & PROTOCOL_FLAG_COUNT_ONLY) &&
         !(flags & (PROTOCOL_FLAG_DIRECTORIES_ONLY | PROTOCOL_FLAG_MOUNTS_ONLY))) {
-        s_count (request, dtkv_node_directory (node), reply);
+        s_count (request, directory, reply);
     } else {
-        s_page (view, request, dtkv_node_directory (node), reply);
+        s_page (view, request, directory, since, reply);
     }
-    if (uncounted || crosses) {
+    if (elements > 3) {
         msgpack_write_uint (reply, uncounted);
     }
-    if (crosses) {
+    if (elements > 4) {
         msgpack_write_array (reply, 0); // No other group has a part in it.
     }
+    if (has_moment) {
+        s_write_moment (view, request->list.moment, reply);
+    }
     return DTKV_SUCCESS;
+}
+
+int dtkv_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    dtkv_moment_t since = {0};
+    int code = request->list.moment.bytes > 0 && s_is_alone (view)
+                   ? dtkv_moment_init (&since, view, request)
+                   : 0;
+    code = code ? dtkv_answer_nil (reply, code) : s_list (view, request, &since, reply);
+    dtkv_moment_deinit (&since);
+    return code;
 }
 
 // By how many keys it may look at.

@@ -165,9 +165,34 @@ static bool s_keeps_lifetime (const dtkv_context_t *self, const dtkv_node_t *nod
     return !dtkv_node_is_attached (node) && !self->lifetime.attached;
 }
 
+// Returns 0, or the refusal of a write with KEEP_TTL that would give a permanent key.
+static int s_judge_keeping (const dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
+{
+    if (!self->tree->has_level_13 || dtkv_lifetime_ends (&self->lifetime) ||
+        dtkv_part_is_promised (self->part)) {
+        return 0;
+    }
+    if (flags & (PROTOCOL_FLAG_CONVERT | PROTOCOL_FLAG_SEQUENTIAL)) {
+        return dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                            "keep-ttl cannot be combined with convert or sequential, which would "
+                            "give a permanent key; leave one of them out");
+    }
+    return dtkv_tree_find (self->tree, path->data, path->bytes)
+               ? 0
+               : dtkv_refuse (self->why, DTKV_NOT_FOUND,
+                              "the key has expired or never existed, so it has no time to live to "
+                              "keep; write it with a time to live");
+}
+
 int dtkv_put_value (dtkv_context_t *self, const dtkv_path_t *path, msgpack_slice_t value,
                     uint32_t flags)
 {
+    if (flags & PROTOCOL_FLAG_KEEP_TTL) {
+        const int code = s_judge_keeping (self, path, flags);
+        if (code) {
+            return dtkv_reply_nil (self, code);
+        }
+    }
     if (flags & PROTOCOL_FLAG_SEQUENTIAL) {
         return s_create_sequential (self, path, flags, &value);
     }

@@ -3,6 +3,7 @@
 #include "dtkv/core/modules/cross/dtkv_piece.h"
 #include "dtkv/core/modules/topics/dtkv_topic_lookup.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_tested.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "transport/protocol/protocol.h"
 
@@ -48,6 +49,10 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         }
         if (directory->sums.contenders > 0) {
             return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);
+        }
+        const int code = flags & PROTOCOL_FLAG_RECURSIVE ? dtkv_tested_judge (self, path) : 0;
+        if (code) {
+            return dtkv_reply_nil (self, code);
         }
     }
     if (!dtkv_reply_previous (self, node, flags)) {

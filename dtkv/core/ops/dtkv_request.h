@@ -138,7 +138,6 @@ typedef struct {
     msgpack_slice_t after;         // The path behind which that page begins; no bytes: none.
     union {                        // By the operation's family.
         bool has_values;           // A batch, whose items are [ path, value ].
-        bool crosses_mounts;       // list
         bool stops_tracking;       // track
         dtkv_key_request_t key;
         dtkv_cas_request_t cas;
@@ -154,6 +153,11 @@ typedef struct {
             uint64_t id; // With which a page begins, or of the transaction to end.
             bool commits;
         } hold;
+        struct {
+            bool crosses_mounts;
+            bool wants_moment;      // The reply has one (dtkv_moment.h).
+            msgpack_slice_t moment; // That the page shows; no bytes: the present.
+        } list;
         struct {
             bool writes, nests;
         } transaction;

@@ -16,6 +16,7 @@
 #include "dtkv/core/modules/topics/dtkv_queues.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_reach.h"
+#include "dtkv/core/ops/dtkv_tested.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -88,6 +89,9 @@ static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *leve
     }
     if (code == 0 && level->holds) {
         code = dtkv_compare_judge (&condition, tree, &self->looks, &level->holds);
+    }
+    if (code == 0 && level->holds && tree->has_level_13) {
+        dtkv_tested_note (&self->tested, tree, &condition);
     }
     if (code == 0) {
         level->cursor = cursor;
@@ -177,10 +181,12 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
     if (code) {
         return dtkv_reply_nil (context, code);
     }
+    context->tested = &self->tested;
     code = definition->write
                ? definition->write (context, &request)
                : definition->read (&(dtkv_view_t){.tree = context->tree, .limits = context->limits},
                                    &request, context->body);
+    context->tested = NULL;
     return context->body->bytes > context->body_bytes_max ? DTKV_BATCH_TOO_LARGE : code;
 }
 
@@ -250,6 +256,7 @@ void dtkv_transact_init (dtkv_transact_t *self, const dtkv_request_t *request,
 void dtkv_transact_deinit (dtkv_transact_t *self)
 {
     dt_buffer_deinit (&self->hold);
+    dt_buffer_deinit (&self->tested);
     dt_buffer_deinit (&self->looks.next_name);
 }
 

@@ -27,6 +27,7 @@ typedef struct {
     dt_buffer_t hold;       // A byte for each transaction that is carried out, in their order.
     size_t turn;            // The place in `hold` of the next transaction to begin.
     dtkv_looks_t looks;     // Of the range conditions.
+    dt_buffer_t tested;     // See dtkv_tested.h.
     uint64_t work_ns;       // The estimate for its steps so far; 0 if there is no limit.
     size_t reply_at;        // Where the reply begins in the context's body.
     uint32_t count;         // The operations in the chosen branch of the outermost transaction.

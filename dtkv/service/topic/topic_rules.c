@@ -65,6 +65,7 @@ const char *const topic_part_names[] = {
     [TOPIC_PRODUCERS] = "producer directory",
     [TOPIC_PRODUCER] = "producer",
     [TOPIC_SOURCE] = "feed source",
+    [TOPIC_REMOVED] = "removed queues",
     [TOPIC_PARTITION_COUNT] = "partition count",
 };
 
@@ -80,6 +81,7 @@ topic_part_t topic_part (dt_bytes_t top, dt_bytes_t name, const dt_node_t *node)
     return s_is (parent, PROTOCOL_TOPIC_TIMERS)      ? TOPIC_TIMER
            : s_is (parent, PROTOCOL_TOPIC_PRODUCERS) ? TOPIC_PRODUCER
            : s_is (last, PROTOCOL_TOPIC_SOURCE_KEY)  ? TOPIC_SOURCE
+           : s_is (last, PROTOCOL_TOPIC_REMOVED)     ? TOPIC_REMOVED
            : s_is (last, PROTOCOL_PARTITIONS_KEY)    ? TOPIC_PARTITION_COUNT
                                                      : TOPIC_CONSUMER;
 }

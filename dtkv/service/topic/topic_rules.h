@@ -22,6 +22,7 @@ typedef enum {
     TOPIC_PRODUCERS,
     TOPIC_PRODUCER,
     TOPIC_SOURCE,
+    TOPIC_REMOVED,
     TOPIC_PARTITION_COUNT,
 } topic_part_t;
 

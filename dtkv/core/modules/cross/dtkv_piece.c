@@ -4,6 +4,7 @@
 #include "dtkv/core/modules/cross/dtkv_return.h"
 #include "dtkv/core/modules/topics/dtkv_topic_lookup.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_tested.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 
 enum { HEADER = 0x93 }; // An array of three, where the operations themselves never have an array.
@@ -119,6 +120,13 @@ int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dt
     dt_assert (context->tree->undo); // A refusal may come after a change.
     if (s_has_mark_below (&context->tree->mounts, path)) {
         return dtkv_reply_nil (context, DTKV_MOUNT_POINT);
+    }
+    if ((flags & PROTOCOL_FLAG_RECURSIVE) &&
+        dtkv_mounts_below (&context->tree->mounts, path->data, path->bytes)) {
+        const int refusal = dtkv_tested_judge (context, path);
+        if (refusal) {
+            return dtkv_reply_nil (context, refusal);
+        }
     }
     const dtkv_node_t *node = dtkv_tree_find (context->tree, path->data, path->bytes);
     dtkv_directory_t *parent = node ? node->parent : NULL;

@@ -4,6 +4,8 @@
 #include "dtkv/core/modules/topics/dtkv_topic_lookup.h"
 #include "dtkv/core/ops/dtkv_share.h"
 
+enum { REMOVED_BYTES_MAX = 16 * 1024 }; // Beyond this, a topic forgets the oldest names.
+
 bool dtkv_consumer_has_valid_name (const dtkv_path_t *path, dt_buffer_t *why)
 {
     if (path->bytes > 0 && *dtkv_path_name (path) != '@') {
@@ -100,6 +102,72 @@ int dtkv_consumer_add_queue (dtkv_context_t *self, const dtkv_path_t *path,
         found->queue = found->topic->queues[found->at];
     }
     return code;
+}
+
+static msgpack_slice_t s_removed (const dtkv_context_t *self, const dtkv_topic_t *topic)
+{
+    const dtkv_node_t *key =
+        dtkv_topic_child (dtkv_topic_directory (topic, self->tree), PROTOCOL_TOPIC_REMOVED);
+    return key ? (msgpack_slice_t){dtkv_node_value (key), key->value_bytes} : (msgpack_slice_t){0};
+}
+
+// Take the first name off a list of removed queues.
+static msgpack_slice_t s_next_name (msgpack_slice_t *names)
+{
+    const uint8_t *dot = memchr (names->data, '.', names->bytes);
+    const msgpack_slice_t name = {names->data, dot ? (size_t) (dot - names->data) : names->bytes};
+    const size_t bytes = name.bytes + (dot != NULL);
+    *names = (msgpack_slice_t){names->data + bytes, names->bytes - bytes};
+    return name;
+}
+
+int dtkv_consumer_judge_removed (const dtkv_context_t *self, const dtkv_path_t *path,
+                                 const dtkv_topic_t *topic)
+{
+    const msgpack_slice_t name = {dtkv_path_name (path), dtkv_path_name_bytes (path)};
+    for (msgpack_slice_t names = s_removed (self, topic); names.bytes > 0;) {
+        if (dtkv_slice_compare (s_next_name (&names), name) == 0) {
+            return dtkv_refuse (self->why, DTKV_NOT_FOUND,
+                                "the queue has been removed; to work on it again, add it with "
+                                "dtctl queue add");
+        }
+    }
+    return 0;
+}
+
+// The key is small, and replaces a queue, so no quota refuses it.
+void dtkv_consumer_note_removed (dtkv_context_t *self, const dtkv_path_t *queue,
+                                 const dtkv_topic_t *topic)
+{
+    const msgpack_slice_t name = {dtkv_path_name (queue), dtkv_path_name_bytes (queue)};
+    const size_t bytes_max = dtkv_least (REMOVED_BYTES_MAX, self->limits->value_bytes_max);
+    dt_buffer_t value = {0}, text = {0};
+    for (msgpack_slice_t names = s_removed (self, topic); names.bytes > 0;) {
+        const bool fits = names.bytes + name.bytes < bytes_max;
+        const msgpack_slice_t other = s_next_name (&names);
+        if (fits && dtkv_slice_compare (other, name) != 0) {
+            dt_buffer_append (&value, other.data, other.bytes);
+            dt_buffer_append (&value, ".", 1);
+        }
+    }
+    dt_buffer_append (&value, name.data, name.bytes);
+    dt_buffer_append (&value, ".", 1);
+    dt_buffer_append (&text, queue->data, queue->parent_bytes);
+    dt_buffer_printf (&text, ".%s", PROTOCOL_TOPIC_REMOVED);
+    dtkv_directory_t *directory = dtkv_topic_directory (topic, self->tree);
+    dtkv_node_t *key = dtkv_topic_child (directory, PROTOCOL_TOPIC_REMOVED);
+    dtkv_path_t path;
+    const bool has_path = dtkv_path_parse (&path, text.data, text.bytes, &DTKV_LIMITS_WIDEST) == 0;
+    if (has_path && key) {
+        dtkv_tree_overwrite (self->tree, &self->change, key, &path, value.data, value.bytes);
+    } else if (has_path) {
+        key = dtkv_node_new_value (dtkv_path_name (&path), dtkv_path_name_bytes (&path), value.data,
+                                   value.bytes);
+        key->flags |= DTKV_NODE_TOPIC;
+        dtkv_tree_create (self->tree, &self->change, directory, &path, key);
+    }
+    dt_buffer_deinit (&value);
+    dt_buffer_deinit (&text);
 }
 
 dtkv_queue_t *dtkv_consumer_open_queue (dtkv_context_t *self, dtkv_found_queue_t *found)

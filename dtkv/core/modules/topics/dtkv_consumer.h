@@ -30,4 +30,12 @@ int dtkv_consumer_add_queue (dtkv_context_t *self, const dtkv_path_t *path,
 // Let the current entry change the queue and its topic. It updates `found`.
 dtkv_queue_t *dtkv_consumer_open_queue (dtkv_context_t *self, dtkv_found_queue_t *found);
 
+// Returns 0, or the refusal of a worker that would create a queue which the topic has had before.
+int dtkv_consumer_judge_removed (const dtkv_context_t *self, const dtkv_path_t *path,
+                                 const dtkv_topic_t *topic);
+
+// Have a topic remember the name of a queue for that.
+void dtkv_consumer_note_removed (dtkv_context_t *self, const dtkv_path_t *queue,
+                                 const dtkv_topic_t *topic);
+
 #endif // DTKV_CONSUMER_H

@@ -127,6 +127,10 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
     if (!creates && request->queue.mode == PROTOCOL_TOPIC_DECLARE) {
         return s_judge_declared (found.queue, request->queue.settings, self->why);
     }
+    if (request->queue.mode == PROTOCOL_TOPIC_DECLARE &&
+        dtkv_consumer_judge_removed (self, &request->path, found.topic)) {
+        return DTKV_NOT_FOUND;
+    }
     code = request->queue.has_start
                ? dtkv_topic_judge_start (found.topic, request->queue.start, self->why)
                : 0;
@@ -170,6 +174,9 @@ int dtkv_queue_remove (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_found_queue_t found;
     const int code = dtkv_consumer_find_queue (self->tree, request, self->why, &found);
     if (code == 0) {
+        if (self->tree->has_level_13) {
+            dtkv_consumer_note_removed (self, path, found.topic);
+        }
         dtkv_topics_remove_queue (self->tree->topics, found.topic, found.at);
         dtkv_tree_remove (self->tree, &self->change,
                           dtkv_tree_find (self->tree, path->data, path->bytes), path);

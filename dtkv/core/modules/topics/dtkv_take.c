@@ -61,7 +61,8 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_found_queue_t found;
     int code = dtkv_consumer_find_queue (self->tree, request, self->why, &found);
     if (code == DTKV_NOT_FOUND && found.topic && request->queue.id == 0) {
-        code = dtkv_consumer_add_queue (self, &request->path, &found);
+        code = dtkv_consumer_judge_removed (self, &request->path, found.topic);
+        code = code ? code : dtkv_consumer_add_queue (self, &request->path, &found);
     }
     if (code) {
         return dtkv_reply_nil (self, code);

@@ -49,6 +49,7 @@ uint64_t dtkv_topic_count_consumers (const dtkv_directory_t *topic)
 {
     return topic->children.nodes - (dtkv_topic_child (topic, PROTOCOL_TOPIC_TIMERS) != NULL) -
            (dtkv_topic_child (topic, PROTOCOL_TOPIC_PRODUCERS) != NULL) -
+           (dtkv_topic_child (topic, PROTOCOL_TOPIC_REMOVED) != NULL) -
            (dtkv_topic_child (topic, PROTOCOL_TOPIC_SOURCE_KEY) != NULL);
 }
 
@@ -113,6 +114,9 @@ static bool s_is_sound_reserved (const dtkv_topic_t *topic, const dtkv_node_t *n
     }
     if (node == dtkv_topic_child (node->parent, PROTOCOL_TOPIC_PRODUCERS)) {
         return s_has_sound_members (node, dtkv_producer_is_sound);
+    }
+    if (node == dtkv_topic_child (node->parent, PROTOCOL_TOPIC_REMOVED)) {
+        return node->flags == DTKV_NODE_TOPIC;
     }
     dtkv_path_t source;
     return node == dtkv_topic_child (node->parent, PROTOCOL_TOPIC_SOURCE_KEY) &&

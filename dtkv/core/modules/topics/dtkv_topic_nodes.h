@@ -6,6 +6,7 @@
 //     @timers.NAME      a timer (dtkv_timer.h)
 //     @producers.NAME   a named producer (dtkv_producer.h)
 //     @source           the path whose changes the topic gets (dtkv_feeds.h)
+//     @removed          the names of its removed queues, oldest first, each followed by a dot
 //
 // Outside topics, only the key `partitions` of a partitioned topic has the flag.
 
