@@ -10,6 +10,7 @@ int dtctl_range_take (dtctl_range_t *self, dtctl_t *ctl, bool ends)
     const char *from = ends ? dtctl_args_value (&ctl->args, "from") : NULL;
     const char *to = ends ? dtctl_args_value (&ctl->args, "to") : NULL;
     self->given = prefix || from || to;
+    self->range.from = dt_range_all ().from;
     self->range.to_end = !to;
     if (prefix && (from || to)) {
         return dtctl_usage (ctl, "--prefix cannot be combined with --from or --to");

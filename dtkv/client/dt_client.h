@@ -356,7 +356,7 @@ DT_PUBLIC void dt_txn_else (dt_txn_t *self);
 // Listing page by page ---------------------------------------------------------------------------
 
 // Open a cursor over the items of a directory; fetches pages as they are needed. Not thread safe.
-// Changes made to the directory meanwhile may or may not be seen; no item is given twice. With
+// All pages show the state in which the first was read, or else one fails with DT_COMPACTED. With
 // DT_RECURSIVE a mount point (DT_NODE_MOUNT) is followed by what lives behind it in another group.
 DT_PUBLIC dt_list_t *dt_list_open (dt_client_t *self, dt_bytes_t path, uint32_t page_items_max,
                                    const dt_call_options_t *options);
@@ -371,7 +371,7 @@ DT_PUBLIC uint64_t dt_list_left_ms (const dt_list_t *self);
 // True when the last item was given.
 DT_PUBLIC bool dt_list_done (const dt_list_t *self);
 
-// How many groups the items given so far were put together from. Each page is of one moment in all
+// How many groups the items given so far were put together from. They are of one moment in all
 // of them, unless the read is stale or a node is older than 0.5.0.
 DT_PUBLIC uint32_t dt_list_parts (const dt_list_t *self);
 

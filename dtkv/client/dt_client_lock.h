@@ -24,7 +24,7 @@ extern "C" {
 // Put again to renew. A plain put on a temporary node is refused (IS_TEMP_NODE) unless it has
 // DT_KEEP_TTL (the value only) or DT_CONVERT (it becomes permanent); put_temp and mkdir_temp need
 // DT_CONVERT to make a permanent node temporary (NOT_TEMP_NODE). A node's owner and time to live
-// are in its meta data (DT_META).
+// are in its meta data (DT_META). A plain put with DT_KEEP_TTL creates no key (NOT_FOUND).
 //
 // put_temp with DT_KEEP_TTL changes only the value of a temporary key that exists, and applies
 // ttl_ms and DT_OWNED only to a new key. DT_CONVERT and DT_TAKE_OVER override DT_KEEP_TTL. A group

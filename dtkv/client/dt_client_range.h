@@ -27,6 +27,13 @@ typedef struct {
     uint32_t bytes_max; // list: most bytes in a page; 0: 1 MiB
 } dt_range_t;
 
+// All children. A removal takes this, and refuses a range that merely has no bounds.
+static inline dt_range_t dt_range_all (void)
+{
+    const dt_range_t all = {{"", 1}, {NULL, 0}, true, false, 0, 0, 0}; // No name is lower.
+    return all;
+}
+
 // List one page of the children of the directory `path` that are in the range. A subdirectory
 // appears as one item. Read the page with dt_result_list and dt_list_item_next. `count` is the
 // number of children in the whole range. If `next` is not empty, put it into range.from to get the
@@ -48,7 +55,7 @@ DT_PUBLIC dt_list_t *dt_list_range_open (dt_client_t *self, dt_bytes_t path,
 // Delete the keys in the range atomically; subdirectories stay. dt_result_list gives the number of
 // deleted keys as `count` and, with DT_PREVIOUS, the keys as they were. An empty range is not an
 // error. DT_BATCH_TOO_LARGE: there are more than a million, and nothing was deleted. DT_ABSENT_OK
-// works as above.
+// works as above. DT_INVALID: `from` is "", `to` is empty without `to_end`, or there is no bound.
 DT_PUBLIC int dt_client_range_remove_async (dt_client_t *self, dt_bytes_t path,
                                             const dt_range_t *range,
                                             const dt_call_options_t *options,

@@ -78,8 +78,8 @@ typedef enum {
                           // begins after `oldest_index`, or the position does not fit the mount
                           // points any more (`code` is DT_MOVED). Or the store has only
                           // reached `oldest_index` (`code` is DT_CLIENT_REQ_ERROR), because it was
-                          // restored or `index` comes from another store. Call dt_watch_restart, or
-                          // stop watching
+                          // restored or `index` comes from another store; `oldest_index` is 0 if it
+                          // is another cluster. Call dt_watch_restart, or stop watching
     DT_WATCH_ENDED,       // for good; `code`: wrong path, refused by every node, DT_CLOSED
 } dt_watch_event_kind_t;
 
@@ -127,8 +127,10 @@ typedef struct {
     void *user;
 } dt_watch_options_t;
 
-// Begin to watch; waits for nobody. The first event is READY (or ENDED, or AWAY for a limit): a watch
-// from now on covers what is written after READY. DT_INVALID: an option is wrong.
+// Begin to watch. Every change after this call is reported, so without `initial` or `resume` it waits for a
+// node, and makes no watch if it returns DT_TIMEOUT or DT_TOO_MANY_WATCHES. DT_INVALID: an option is wrong.
+// The first event is READY or ENDED, or AWAY for a limit. A polled client, a callback and a batch cannot wait:
+// their watches from now on cover what is written after READY.
 DT_PUBLIC int dt_watch_new (dt_watch_t **watch_p, dt_client_t *client,
                             const dt_watch_options_t *options);
 
@@ -139,8 +141,9 @@ DT_PUBLIC int dt_watch_resume (dt_watch_t **watch_p, dt_client_t *client,
                                const dt_watch_options_t *options, const char *cursor);
 
 // Copy the position after the last event to `text`, and return its length. It is opaque ASCII text that
-// grows with the number of mount points. The text is empty if it needs more than text_bytes with its
-// terminating zero. The length is 0 until the watch has begun, and during a state.
+// names the cluster, and grows with the number of mount points. The text is empty if it needs more than
+// text_bytes with its terminating zero.
+// The length is 0 until the watch has begun, and during a state.
 DT_PUBLIC size_t dt_watch_cursor (dt_watch_t *self, char *text, size_t text_bytes);
 
 // End and free it. The callback does not run any more once this returns. Accepts a NULL watch. From

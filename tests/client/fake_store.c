@@ -411,7 +411,7 @@ static uint32_t s_do (fake_store_t *self, const protocol_request_t *request, dt_
     msgpack_cursor_t body;
     msgpack_cursor_init (&body, request->body.data, request->body.bytes);
     uint32_t left = msgpack_cursor_take_nil (&body) ? 0 : msgpack_cursor_array (&body);
-    self->index++;
+    self->index += request->operation != PROTOCOL_LIST;
     switch (request->operation) {
     case PROTOCOL_GET:
     case PROTOCOL_PUT:

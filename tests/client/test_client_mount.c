@@ -473,8 +473,18 @@ START_TEST (a_listing_keeps_the_result_of_the_request_that_has_failed)
     ck_assert_int_eq (dt_list_next (list, &item), DT_SUCCESS);
     ck_assert_int_eq (dt_list_result (list)->code, DT_SUCCESS);
     ck_assert_int_eq (dt_client_remove (other, dt_text ("d"), &whole, NULL), DT_SUCCESS);
-    ck_assert_int_eq (dt_list_next (list, &item), DT_NOT_FOUND); // The second page fails.
-    ck_assert_int_eq (dt_list_result (list)->code, DT_NOT_FOUND);
+    ck_assert_int_eq (dt_list_next (list, &item), DT_SUCCESS); // It shows the first page's moment.
+    dt_list_close (&list);
+
+    ck_assert_int_eq (dt_client_mkdir (other, dt_text ("d.a.b"), &making, NULL), DT_SUCCESS);
+    list = dt_list_open (client, dt_text ("d"), 1, &names);
+    ck_assert_int_eq (dt_list_next (list, &item), DT_SUCCESS);
+    dt_result_t *removed;
+    ck_assert_int_eq (dt_client_remove (other, dt_text ("d"), &whole, &removed), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_forget (other, removed->index, NULL, NULL), DT_SUCCESS);
+    dt_result_free (&removed);
+    ck_assert_int_eq (dt_list_next (list, &item), DT_COMPACTED); // The second page fails.
+    ck_assert_int_eq (dt_list_result (list)->code, DT_COMPACTED);
     dt_list_close (&list);
 }
 END_TEST
@@ -500,7 +510,7 @@ static void s_switch (bool out)
     s_fill (0);
 }
 
-START_TEST (a_listing_has_each_key_once_if_a_subtree_changes_groups_between_its_pages)
+START_TEST (a_listing_is_whole_or_fails_if_a_subtree_changes_groups_between_its_pages)
 {
     const char *const names[] = {"m", "p", "p.a", "p.b", "p.b.x", "p.b.y", "p.c", "z"};
     const size_t count = sizeof names / sizeof names[0];
@@ -510,16 +520,19 @@ START_TEST (a_listing_has_each_key_once_if_a_subtree_changes_groups_between_its_
     for (size_t round = 0; round < 2 * count; round++) {
         dt_list_t *list = dt_list_open (client, dt_text (""), 1 + (uint32_t) _i / 2, &options);
         dt_list_item_t item;
-        for (size_t i = 0; i < count; i++) {
-            ck_assert_int_eq (dt_list_next (list, &item), DT_SUCCESS);
+        size_t i = 0;
+        int code;
+        for (; (code = dt_list_next (list, &item)) == DT_SUCCESS; i++) {
+            ck_assert_uint_lt (i, count);
             ck_assert_uint_eq (item.name.bytes, strlen (names[i]));
             ck_assert_mem_eq (item.name.data, names[i], item.name.bytes);
             if (i == round / 2) {
                 s_switch (round % 2 == 0);
             }
         }
-        ck_assert_int_eq (dt_list_next (list, &item), DT_NOT_FOUND);
-        ck_assert (dt_list_done (list));
+        ck_assert_uint_gt (i, round / 2);
+        ck_assert_int_eq (code, i == count ? DT_NOT_FOUND : DT_COMPACTED);
+        ck_assert (dt_list_done (list) == (i == count));
         dt_list_close (&list);
     }
 }
@@ -762,7 +775,7 @@ int main (void)
     tcase_add_test (tcase, a_listing_keeps_the_result_of_the_request_that_has_failed);
     tcase_add_test (tcase, a_walk_enters_nested_mount_points_and_goes_on_after_one_that_fails);
     tcase_add_loop_test (
-        tcase, a_listing_has_each_key_once_if_a_subtree_changes_groups_between_its_pages, 0, 4);
+        tcase, a_listing_is_whole_or_fails_if_a_subtree_changes_groups_between_its_pages, 0, 4);
     tcase_add_test (tcase, nodes_of_several_groups_are_read_together_in_their_order);
     tcase_add_test (tcase, a_group_behind_several_mount_points_is_read_at_one_index);
     tcase_add_test (tcase, a_group_that_is_named_is_read_alone_and_once);

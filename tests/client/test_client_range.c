@@ -99,7 +99,18 @@ START_TEST (a_range_is_removed_alone_and_in_a_transaction)
     ck_assert_str_eq (names, "bc");
     dt_result_free (&result);
 
-    const dt_range_t all = {.to_end = true};
+    const dt_range_t missing[] = {
+        {.to_end = true}, {.from = dt_text (""), .to = dt_text ("z")}, {.from = dt_text ("a")}};
+    for (size_t i = 0; i < sizeof missing / sizeof *missing; i++) {
+        ck_assert_int_eq (dt_client_range_remove (client, dt_text ("d"), &missing[i], NULL, NULL),
+                          DT_INVALID);
+        dt_txn_t *refused = dt_txn_new ();
+        dt_txn_range_remove (refused, dt_text ("d"), &missing[i], 0);
+        ck_assert_int_eq (dt_client_transaction (client, refused, NULL, NULL), DT_INVALID);
+        dt_txn_destroy (&refused);
+    }
+
+    const dt_range_t all = dt_range_all ();
     dt_txn_t *txn = dt_txn_new ();
     dt_txn_range_list (txn, dt_text ("d"), &all, DT_KEYS_ONLY);
     dt_txn_range_remove (txn, dt_text ("d"), &all, 0);

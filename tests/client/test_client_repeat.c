@@ -19,7 +19,7 @@ static const dt_pair_t pair = {{"k", 1}, {"v", 1}};
 static const dt_condition_t condition = {.absent = true};
 static const dt_lock_request_t request;
 static const dt_diff_range_t range;
-static const dt_range_t names = {.to_end = true};
+static const dt_range_t names = {.from = {"a", 1}, .to_end = true};
 
 static int s_transaction (bool writes, dt_result_t **result)
 {

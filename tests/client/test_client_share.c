@@ -181,7 +181,8 @@ START_TEST (a_watch_may_be_destroyed_when_it_hears_that_its_client_ends)
     for (int i = 1; i <= 300; i++) {
         dt_client_t *client = s_open ("a", false);
         dt_watch_t *watch;
-        const dt_watch_options_t options = {.callback = s_destroy_at_its_end, .user = &ended};
+        const dt_watch_options_t options = {
+            .initial = true, .callback = s_destroy_at_its_end, .user = &ended};
         ck_assert_int_eq (dt_watch_new (&watch, client, &options), DT_SUCCESS);
         dt_client_close (&client);
         ck_assert_int_eq (ended, i);

@@ -339,13 +339,28 @@ START_TEST (node_that_does_not_answer_is_left_for_another)
     dt_client_options_t options = fixture_options (silent, other);
     dt_client_t *asks = fixture_open (&options);
     dt_watch_t *watch;
-    ck_assert_int_eq (dt_watch_new (&watch, asks, &(dt_watch_options_t){0}), DT_SUCCESS);
+    ck_assert_int_eq (dt_watch_new (&watch, asks, &(dt_watch_options_t){.initial = true}), DT_SUCCESS);
     ck_assert (fake_server_wait (silent, 77, 1));
     ck_assert (fake_server_wait (other, 77, 1));
     dt_watch_destroy (&watch);
     dt_client_close (&asks);
     fake_server_destroy (&silent);
     fake_server_destroy (&other);
+}
+END_TEST
+
+START_TEST (watch_from_now_has_begun_or_failed_when_it_is_returned)
+{
+    fake_server_t *silent = fake_server_new (1);
+    fake_server_rule (silent, (fake_rule_t){.action = FAKE_IGNORE, .operation = 77, .times = 1000});
+    dt_client_options_t options = fixture_options (silent, NULL);
+    options.timeout_ms = 200;
+    dt_client_t *asks = fixture_open (&options);
+    dt_watch_t *watch;
+    ck_assert_int_eq (dt_watch_new (&watch, asks, &(dt_watch_options_t){0}), DT_TIMEOUT);
+    ck_assert_ptr_null (watch);
+    dt_client_close (&asks);
+    fake_server_destroy (&silent);
 }
 END_TEST
 
@@ -356,7 +371,7 @@ START_TEST (stream_that_opens_too_late_is_ended)
     dt_client_options_t options = fixture_options (server, NULL);
     dt_client_t *asks = fixture_open (&options);
     dt_watch_t *watch;
-    ck_assert_int_eq (dt_watch_new (&watch, asks, &(dt_watch_options_t){0}), DT_SUCCESS);
+    ck_assert_int_eq (dt_watch_new (&watch, asks, &(dt_watch_options_t){.initial = true}), DT_SUCCESS);
     ck_assert (fake_server_wait (server, 77, 1));
     dt_watch_destroy (&watch);
     ck_assert_int_eq (dt_client_ping (asks, NULL, NULL), DT_SUCCESS); // it has heard of that
@@ -417,6 +432,7 @@ int main (void)
         watch_outlives_its_client_and_says_so,
         wrong_options_and_paths_are_refused,
         node_that_does_not_answer_is_left_for_another,
+        watch_from_now_has_begun_or_failed_when_it_is_returned,
         stream_that_opens_too_late_is_ended,
         watches_come_and_go_inside_a_batch,
     };

@@ -62,6 +62,13 @@ uint64_t runner_number (const json_t *digits)
     return strtoull (json_string_value (digits), NULL, 10);
 }
 
+dt_range_t runner_removal (const dt_range_t *range)
+{
+    dt_range_t removal = *range;
+    removal.from = range->from.bytes > 0 ? range->from : dt_range_all ().from;
+    return removal;
+}
+
 dt_range_t runner_range (const json_t *ends)
 {
     return (dt_range_t){.from = runner_bytes (json_object_get (ends, "from")),

@@ -35,6 +35,8 @@ uint64_t runner_number (const json_t *digits);
 // The range that {"from", "to"} stands for; the caller's, for runner_range_free.
 dt_range_t runner_range (const json_t *ends);
 void runner_range_free (dt_range_t *range);
+// The range as a removal must spell it. It borrows the ends.
+dt_range_t runner_removal (const dt_range_t *range);
 
 // An argument of the call: NULL, 0 or "" if it is not there.
 const json_t *runner_argument (const call_t *self, const char *name);

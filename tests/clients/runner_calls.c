@@ -159,7 +159,8 @@ int call_remove_range (call_t *self, dt_bytes_t path)
 {
     dt_result_t *result;
     dt_range_t range = s_range (self);
-    int code = dt_client_range_remove (self->client, path, &range, &self->options, &result);
+    const dt_range_t removal = runner_removal (&range);
+    int code = dt_client_range_remove (self->client, path, &removal, &self->options, &result);
     runner_range_free (&range);
     return s_count_end (self, &result, code);
 }

@@ -77,7 +77,8 @@ static void s_operation (dt_txn_t *txn, dt_bytes_t path, const json_t *item)
     } else if (s_is (item, "remove")) {
         dt_txn_remove (txn, path, json_is_true (operand) ? DT_ABSENT_OK : 0);
     } else if (s_is (item, "remove_range")) {
-        dt_txn_range_remove (txn, path, &range, 0);
+        const dt_range_t removal = runner_removal (&range);
+        dt_txn_range_remove (txn, path, &removal, 0);
     } else if (s_is (item, "increment")) {
         dt_txn_increment (txn, path, strtoll (json_string_value (operand), NULL, 10), 0);
     } else if (s_is (item, "transaction")) {

@@ -355,6 +355,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
                           ? dt_list_range_open (self->client, path, &range->range, &options)
                           : client_list_open (self->client, path, page, &options);
     client_list_join_groups (list);
+    client_list_keep_moment (list, dt_bytes (NULL, 0));
     if (flags & DT_META) {
         client_list_describe_mounts (list);
     }
@@ -497,6 +498,7 @@ static int dtctl_tree (dtctl_t *self)
     dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE);
     dt_list_t *list = client_list_open (self->client, path, 0, &options);
     client_list_join_groups (list);
+    client_list_keep_moment (list, dt_bytes (NULL, 0));
     dt_list_item_t item;
     int code = DT_SUCCESS;
     while (rc == 0 && (code = dt_list_next (list, &item)) == DT_SUCCESS) {
@@ -567,6 +569,7 @@ const dtctl_command_t dtctl_command_ls = {
     "bytes that are not valid UTF-8 are escaped. Without PATH, it lists the root directory.\n"
     "With -l, a topic has the type q, and its consumers have the type c. Inside a topic, @timers,\n"
     "@producers and @source hold its timers, its named producers and the source of its change feed.\n"
+    "@removed has the names of its removed queues.\n"
     "\n"
     "  dtctl ls\n"
     "  dtctl ls -lR app\n"

@@ -16,6 +16,7 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/run/dtctl_child.h"
+#include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/client/dt_client_election.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/client/wire/client_code.h"
@@ -459,7 +460,7 @@ static int s_observe (dtctl_t *self)
     dt_watch_event_t event;
     bool has_begun = false;
     dtctl_catch_signals ();
-    rc = dt_watch_new (&watch, self->client, &options);
+    rc = client_watch_start (&watch, self->client, &options, NULL, NULL);
     while (rc == 0 && !dtctl_interrupted () && !dtctl_output_is_unread (self->out)) {
         bool heard = dt_watch_next (watch, S_LOOK_MS, &event) == DT_SUCCESS;
         has_begun = has_begun || (heard && event.kind == DT_WATCH_READY);

@@ -65,13 +65,6 @@ static void s_note_cursor (s_run_t *self, dt_buffer_t *cursor)
     dt_buffer_append (cursor, "", 1);
 }
 
-// For a watch in one group, the index alone will do.
-static const char *s_shortest (const dt_buffer_t *cursor)
-{
-    const char *text = (const char *) cursor->data;
-    return *text == 0 ? "0" : strchr (text, ':') ? text : strchr (text, '.') + 1;
-}
-
 // --- the command ---------------------------------------------------------------------------------
 
 static void s_set_environment (const char *name, const void *data, size_t bytes)
@@ -134,7 +127,7 @@ static int s_run_command (s_run_t *self)
     if (code && !dtctl_interrupted ()) {
         dtctl_complain ("the command ended with exit code %d; to retry the change that it failed "
                         "on, resume with --from %s",
-                        code, s_shortest (&self->done));
+                        code, *self->done.data ? (const char *) self->done.data : "0");
     }
     return code;
 }
@@ -268,6 +261,8 @@ static int s_fail_gap (const s_run_t *self, const dt_watch_event_t *event)
     if (event->code == DT_MOVED) {
         dt_buffer_printf (&why, "the path or a subtree below it is in another group, and the "
                                 "changes since then cannot be found");
+    } else if (event->code == DT_CLIENT_REQ_ERROR && event->oldest_index == 0) {
+        dt_buffer_printf (&why, "this is another cluster, which may have been rebuilt or restored");
     } else if (event->code == DT_CLIENT_REQ_ERROR) {
         dt_buffer_printf (&why,
                           "the group is only at index %" PRIu64
@@ -300,10 +295,8 @@ static int s_open (s_run_t *self, const char *cursor)
     dt_watch_options_t options = self->options;
     options.restart &= !self->is_trial;
     dt_watch_destroy (&self->watch);
-    const int code =
-        self->names.given
-            ? dt_watch_range_resume (&self->watch, client, &options, &self->names.range, cursor)
-            : dt_watch_resume (&self->watch, client, &options, cursor);
+    const int code = client_watch_start (&self->watch, client, &options,
+                                         self->names.given ? &self->names.range : NULL, cursor);
     return code ? dtctl_fail ("watch", options.path, code, NULL) : 0;
 }
 

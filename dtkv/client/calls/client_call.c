@@ -194,11 +194,12 @@ int dt_client_put_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t value,
 int dt_client_list_async (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
                           const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
-    return client_list_page_async (self, path, page, false, options, callback, user);
+    return client_list_page_async (self, path, page, false, NULL, options, callback, user);
 }
 
 int client_list_page_async (dt_client_t *self, dt_bytes_t path, const dt_page_t *page, bool crosses,
-                            const dt_call_options_t *options, dt_callback_t *callback, void *user)
+                            const dt_bytes_t *moment, const dt_call_options_t *options,
+                            dt_callback_t *callback, void *user)
 {
     static const dt_page_t whole;
     const dt_page_t *from = page ? page : &whole;
@@ -210,11 +211,13 @@ int client_list_page_async (dt_client_t *self, dt_bytes_t path, const dt_page_t 
     client_request_t request;
     uint8_t *place;
     size_t room = 2 + 3 * MSGPACK_HEADER_BYTES_MAX + client_room (path) + client_room (from->after);
+    room += moment ? client_room (*moment) : 0;
     int rc = client_request_begin (&request, self, &call, room, &place);
     if (rc) {
         return rc;
     }
-    place = msgpack_put_array (place, crosses                              ? 6
+    place = msgpack_put_array (place, moment                               ? 7
+                                      : crosses                            ? 6
                                       : from->after.bytes                  ? 5
                                       : from->items_max || from->bytes_max ? 4
                                                                            : 2);
@@ -228,8 +231,11 @@ int client_list_page_async (dt_client_t *self, dt_bytes_t path, const dt_page_t 
     if (count > 4) {
         place = client_put_bytes (place, from->after);
     }
-    if (crosses) {
-        *place++ = 0xc3; // true
+    if (count > 5) {
+        *place++ = crosses ? 0xc3 : 0xc0; // true or nil
+    }
+    if (moment) {
+        place = moment->bytes ? client_put_bytes (place, *moment) : msgpack_put_uint (place, 0);
     }
     client_request_end (&request, &call, place);
     return 0;

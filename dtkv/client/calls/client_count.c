@@ -18,10 +18,11 @@ typedef struct {
     uint64_t uncounted; // Mounted subtrees.
 } s_count_t;
 
-static int s_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page, bool crosses,
-                        const dt_call_options_t *options, dt_result_t **result_p)
+int client_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page, bool crosses,
+                      const dt_bytes_t *moment, const dt_call_options_t *options,
+                      dt_result_t **result_p)
 {
-    WAIT_FOR (self, result_p, client_list_page_async, path, page, crosses, options);
+    WAIT_FOR (self, result_p, client_list_page_async, path, page, crosses, moment, options);
 }
 
 msgpack_cursor_t client_list_groups (const dt_result_t *page)
@@ -39,9 +40,10 @@ msgpack_cursor_t client_list_groups (const dt_result_t *page)
 
 // An older node refuses the request, or answers for its own group.
 int client_list_across (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
-                        const dt_call_options_t *options, dt_result_t **result_p)
+                        const dt_bytes_t *moment, const dt_call_options_t *options,
+                        dt_result_t **result_p)
 {
-    const int code = s_list_page (self, path, page, true, options, result_p);
+    const int code = client_list_page (self, path, page, true, moment, options, result_p);
     if (code == DT_MOUNT_POINT || code == DT_CLIENT_REQ_ERROR ||
         (code == DT_SUCCESS && client_list_groups (*result_p).rc != 0)) {
         dt_result_free (result_p);
@@ -128,16 +130,16 @@ int dt_client_list (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
     const uint32_t counts_all = DT_COUNT_ONLY | DT_RECURSIVE;
     if (!options || (options->flags & counts_all) != counts_all ||
         !client_route_crosses (self, options)) {
-        return s_list_page (self, path, page, false, options, result_p);
+        return client_list_page (self, path, page, false, NULL, options, result_p);
     }
     dt_result_t *result = NULL;
-    int code = client_list_across (self, path, page, options, &result);
+    int code = client_list_across (self, path, page, NULL, options, &result);
     if (code != DT_MOUNT_POINT) {
         return client_return_result (code, &result, result_p);
     }
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         bool is_steady = true;
-        code = s_list_page (self, path, page, false, options, &result);
+        code = client_list_page (self, path, page, false, NULL, options, &result);
         code = code ? code : s_complete (self, path, *options, &result, &is_steady);
         if (is_steady) {
             return client_return_result (code, &result, result_p);

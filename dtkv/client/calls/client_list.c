@@ -2,9 +2,10 @@
 // cursor of its own in the group behind it. Paths grow with each, so they end. That is needed only
 // if the node cannot join the groups' pages itself.
 //
-// A subtree may change groups between two pages. If it leaves, the next page skips its remaining
-// keys, so the mount points are read again, and the listing continues behind the new one. If it comes
-// back, the next page repeats its keys, so those below the mount point entered last are dropped.
+// A list that keeps its moment fails if a subtree changes groups between two pages. Others continue.
+// If it leaves, the next page skips its remaining keys, so the mount points are read again, and the
+// listing continues behind the new one. If it comes back, the next page repeats its keys, so those
+// below the mount point entered last are dropped.
 
 #include "dtkv/client/calls/client_list.h"
 
@@ -18,8 +19,10 @@
 #include "dtkv/client/dt_client_typed.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_places.h"
+#include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_body.h"
+#include "dtkv/client/wire/client_cursor.h"
 #include "transport/protocol/protocol_types.h"
 
 // A listing waits so long for a mounted group, and half as long after each failure.
@@ -49,6 +52,9 @@ struct dt_list {
     dt_buffer_t groups;     // read from, each once, 4 bytes
     bool is_joined;         // The pages come from client_list_across.
     bool is_one_moment;     // The first of those was also the last.
+    bool keeps_moment;      // See client_list_keep_moment.
+    dt_buffer_t moment;     // That the node has named.
+    uint64_t first_index;   // Of the first page.
     bool passes_keys;       // It comes from client_list_open.
     uint32_t patience_ms;   // For describing the next mount point; 0: that is not done.
     uint32_t undescribed;   // The mount points whose groups have not answered.
@@ -73,6 +79,7 @@ dt_list_t *dt_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_ite
     self->left_ms = DT_LEFT_UNKNOWN;
     client_list_describe_mounts (self);
     client_list_join_groups (self);
+    client_list_keep_moment (self, dt_bytes (NULL, 0));
     return self;
 }
 
@@ -81,9 +88,21 @@ dt_list_t *client_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page
 {
     dt_list_t *self = dt_list_open (client, path, page_items_max, options);
     self->passes_keys = true;
+    self->keeps_moment = false;
     self->is_joined = false;
     self->patience_ms = 0;
     return self;
+}
+
+void client_list_keep_moment (dt_list_t *self, dt_bytes_t moment)
+{
+    self->keeps_moment = !(self->options.flags & (DT_MOUNTS_ONLY | DT_COUNT_ONLY));
+    dt_buffer_append (&self->moment, moment.data, moment.bytes);
+}
+
+dt_bytes_t client_list_moment (const dt_list_t *self)
+{
+    return dt_bytes (self->moment.data, self->moment.bytes);
 }
 
 void client_list_describe_mounts (dt_list_t *self)
@@ -118,6 +137,7 @@ dt_list_t *dt_list_range_open (dt_client_t *client, dt_bytes_t path, const dt_ra
 static int s_fetch_range (dt_list_t *self, dt_result_t **result_p)
 {
     dt_range_t range = self->range;
+    range.index = range.index ? range.index : self->first_index;
     if (self->started && range.reverse) {
         range.to = self->after;
         range.to_end = false;
@@ -216,6 +236,7 @@ static void s_enter (dt_list_t *self, dt_bytes_t mount)
         dt_list_open (self->client, dt_bytes (path.data, path.bytes), self->items_max, &options);
     self->below->passes_keys = self->passes_keys;
     self->below->is_joined = false;
+    self->below->keeps_moment = self->keeps_moment;
     self->below->pauses = self->pauses;
     self->below->patience_ms = self->patience_ms;
     dt_buffer_deinit (&path);
@@ -271,6 +292,28 @@ static int s_follow_mounts (dt_list_t *self, uint64_t index, dt_bytes_t after)
     return code;
 }
 
+// Keep the moment of a first page. A node that names none can continue only while nothing is written.
+static int s_note_moment (dt_list_t *self, const dt_result_t *page)
+{
+    if (self->ranged || !self->keeps_moment || self->moment.bytes > 0) {
+        return DT_SUCCESS;
+    }
+    if (self->started) {
+        return page->index == self->first_index
+                   ? DT_SUCCESS
+                   : client_refuse (DT_COMPACTED, "the store has changed during the listing; list "
+                                                  "again, or upgrade the nodes to 0.7.0");
+    }
+    msgpack_cursor_t cursor = client_cursor_of (page);
+    (void) client_cursor_enter (&cursor, 6);
+    for (int i = 0; i < 5; i++) {
+        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+    }
+    const msgpack_slice_t moment = msgpack_cursor_bytes (&cursor);
+    dt_buffer_append (&self->moment, moment.data, moment.bytes);
+    return DT_SUCCESS;
+}
+
 // Fetch the page after the present one, which stays if that fails.
 static int s_fetch (dt_list_t *self)
 {
@@ -286,9 +329,13 @@ static int s_fetch (dt_list_t *self)
         return code;
     }
     const dt_bytes_t path = dt_bytes (self->path.data, self->path.bytes);
+    const dt_bytes_t known = client_list_moment (self);
+    const dt_bytes_t *moment = self->keeps_moment ? &known : NULL;
+    const dt_call_options_t *options = &self->options;
     code = self->ranged      ? s_fetch_range (self, &result)
-           : self->is_joined ? client_list_across (self->client, path, &page, &self->options, &result)
-                             : dt_client_list (self->client, path, &page, &self->options, &result);
+           : self->is_joined ? client_list_across (self->client, path, &page, moment, options, &result)
+           : moment ? client_list_page (self->client, path, &page, false, moment, options, &result)
+                    : dt_client_list (self->client, path, &page, options, &result);
     if (self->is_joined && code == DT_MOUNT_POINT) {
         self->is_joined = false;
         return s_fetch (self);
@@ -298,8 +345,11 @@ static int s_fetch (dt_list_t *self)
     if (code == DT_SUCCESS && !dt_result_list (result, &iterator, &after, NULL)) {
         code = DT_MALFORMED;
     }
-    if (code == DT_SUCCESS && s_enters_mounts (self)) {
-        code = s_follow_mounts (self, result->index, page.after);
+    if (code == DT_SUCCESS) {
+        code = s_note_moment (self, result);
+        if (code == DT_SUCCESS && s_enters_mounts (self)) {
+            code = s_follow_mounts (self, result->index, page.after);
+        }
         if (code != DT_SUCCESS) {
             dt_result_free (&result);
             return code;
@@ -314,6 +364,7 @@ static int s_fetch (dt_list_t *self)
     self->iterator = iterator;
     self->after = after;
     self->is_one_moment = self->is_joined && !self->started && after.bytes == 0;
+    self->first_index = self->started ? self->first_index : result->index;
     self->started = true;
     s_note_group (self, &result->group);
     for (msgpack_cursor_t groups = client_list_groups (result); msgpack_cursor_left (&groups) > 0;) {
@@ -529,6 +580,7 @@ void dt_list_close (dt_list_t **self_p)
         dt_buffer_deinit (&self->groups);
         dt_buffer_deinit (&self->key_mounts);
         dt_buffer_deinit (&self->bounds);
+        dt_buffer_deinit (&self->moment);
         free (self);
         *self_p = NULL;
     }

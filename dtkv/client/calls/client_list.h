@@ -7,14 +7,20 @@
 #include "dtkv/client/dt_client.h"
 #include "transport/protocol/msgpack_cursor.h"
 
-// As dt_client_list_async. `crosses`: the node is asked to include the mounted subtrees.
+// As dt_client_list_async. `crosses`: the node is asked to include the mounted subtrees. Unless `moment` is
+// NULL, the page shows that moment, or if it has no bytes brings a new one.
 int client_list_page_async (dt_client_t *self, dt_bytes_t path, const dt_page_t *page, bool crosses,
-                            const dt_call_options_t *options, dt_callback_t *callback, void *user);
+                            const dt_bytes_t *moment, const dt_call_options_t *options,
+                            dt_callback_t *callback, void *user);
+int client_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page, bool crosses,
+                      const dt_bytes_t *moment, const dt_call_options_t *options,
+                      dt_result_t **result_p);
 
 // A page or a count of a whole subtree, which is of one moment in all groups. DT_MOUNT_POINT, without a result:
 // the node cannot give that, so the caller has to ask each group.
 int client_list_across (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
-                        const dt_call_options_t *options, dt_result_t **result_p);
+                        const dt_bytes_t *moment, const dt_call_options_t *options,
+                        dt_result_t **result_p);
 
 // The groups of such a page: a cursor at the first id. It has failed if the page is of another kind.
 msgpack_cursor_t client_list_groups (const dt_result_t *page);
@@ -33,6 +39,13 @@ void client_list_describe_mounts (dt_list_t *self);
 
 // Unlike dt_list_open, that list reads each group by itself, unless this is called.
 void client_list_join_groups (dt_list_t *self);
+
+// Unlike dt_list_open, that list reads each page as it is then, unless this is called. It then shows one
+// moment: that of an earlier list of the path, or with no bytes that of its first page.
+void client_list_keep_moment (dt_list_t *self, dt_bytes_t moment);
+
+// That moment, which is valid as long as the list. It has no bytes if the nodes have not named one.
+dt_bytes_t client_list_moment (const dt_list_t *self);
 
 // Whether all pages so far have come from client_list_across; and whether there is only one such page.
 bool client_list_is_joined (const dt_list_t *self);

@@ -4,6 +4,7 @@
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/wire/client_body.h"
+#include "dtkv/client/wire/client_removal.h"
 
 // [ path, from or nil, to or nil, flags ], and for a listing also: items-max, bytes-max, index ?
 static int s_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
@@ -14,6 +15,9 @@ static int s_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
         return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
     }
     const bool lists = operation == DT_OPERATION_RANGE_LIST;
+    if (!lists && !client_removal_is_bounded (range)) {
+        return client_refuse (DT_INVALID, CLIENT_NO_BOUND);
+    }
     const client_element_t body[] = {
         client_as_path (path),
         client_nil_if (range->from.bytes == 0, client_as_bytes (range->from)),

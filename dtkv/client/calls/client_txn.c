@@ -11,6 +11,7 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_removal.h"
 #include "dtkv/client/wire/client_timer_body.h"
 #include "dtkv/client/wire/client_work_body.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -53,6 +54,7 @@ struct dt_txn {
     bool writes;          // one of the operations is a write
     bool attaches;        // One of them attaches a key to a session.
     bool invalid;         // an argument was none
+    bool lacks_bound; // of a removal
 };
 
 dt_txn_t *dt_txn_new (void)
@@ -335,6 +337,7 @@ void dt_txn_range_list (dt_txn_t *self, dt_bytes_t path, const dt_range_t *range
 
 void dt_txn_range_remove (dt_txn_t *self, dt_bytes_t path, const dt_range_t *range, uint32_t flags)
 {
+    self->lacks_bound |= !client_removal_is_bounded (range);
     (void) s_range (self, DT_OPERATION_RANGE_REMOVE, 4, path, range, flags);
 }
 
@@ -482,6 +485,7 @@ void dt_txn_nested (dt_txn_t *self, const dt_txn_t *nested)
     s_list_t *branch = &self->branches[self->branch];
     self->nested = self->nested > nested->nested ? self->nested : nested->nested + 1;
     self->invalid |= nested->invalid || self->nested > NESTED_MAX;
+    self->lacks_bound |= nested->lacks_bound;
     self->writes |= nested->writes;
     self->attaches |= nested->attaches;
     branch->count++;
@@ -502,6 +506,9 @@ int dt_client_transaction_async (dt_client_t *self, const dt_txn_t *txn,
         return client_refuse (
             DT_INVALID,
             "the transaction is NULL, or an invalid condition or operation was added to it");
+    }
+    if (txn->lacks_bound) {
+        return client_refuse (DT_INVALID, CLIENT_NO_BOUND);
     }
     // One that only reads is a read: not numbered, and sent again freely.
     client_call_t call = {DT_OPERATION_TRANSACTION,

@@ -6,7 +6,7 @@
 
 #include "base/dt_memory.h"
 
-enum { GROUP_DIGITS_MAX = 10, INDEX_DIGITS_MAX = 19 };
+enum { GROUP_DIGITS_MAX = 10, INDEX_DIGITS_MAX = 19, CLUSTER_DIGITS_MAX = 16 };
 
 static const char S_DIGITS[] = "0123456789";
 static const char S_HEX[] = "0123456789ABCDEF";
@@ -139,6 +139,11 @@ static bool s_read_entry (client_parts_t *self, dt_bytes_t top, const char **tex
 bool client_cursor_read (client_parts_t *self, dt_bytes_t top, const char *cursor)
 {
     while (s_read_entry (self, top, &cursor)) {
+        const size_t digits = *cursor == '@' ? strspn (cursor + 1, "0123456789abcdef") : 0;
+        if (digits > 0 && digits <= CLUSTER_DIGITS_MAX && cursor[1 + digits] == 0) {
+            self->cluster = strtoull (cursor + 1, NULL, 16);
+            return true;
+        }
         if (*cursor == 0) {
             return true;
         }
@@ -196,5 +201,12 @@ void client_cursor_write (client_part_t *parts, size_t count, dt_buffer_t *out)
             dt_buffer_printf (out, ",%" PRIu32 ".%" PRIu64, part->group, part->index);
         }
         s_write_path (parts->path, part->path, out);
+    }
+}
+
+void client_cursor_write_cluster (uint64_t cluster, dt_buffer_t *out)
+{
+    if (cluster != 0) {
+        dt_buffer_printf (out, "@%" PRIx64, cluster);
     }
 }

@@ -1,8 +1,8 @@
 // client_watch_cursor - the parts of a watched tree, and where each of them is as text. Pure.
 //
-// The text is a list like "1.812,2.40:db:cache". Each entry has a group, an index, and the paths of the
-// parts that are at that index, relative to the watched path. The first entry also stands for the watched
-// path itself.
+// The text is a list like "1.812,2.40:db:cache@3fa9". Each entry has a group, an index, and the paths of
+// the parts that are at that index, relative to the watched path. The first entry also stands for the watched
+// path itself. The end is the cluster's id in hexadecimal, which plain indexes and cursors of 0.6.0 lack.
 
 #ifndef CLIENT_WATCH_CURSOR_H
 #define CLIENT_WATCH_CURSOR_H
@@ -23,6 +23,7 @@ typedef struct {
 typedef struct {
     client_part_t *items; // In the byte order of their paths, so the watched path is first.
     size_t count;
+    uint64_t cluster; // That a cursor has named; or 0.
 } client_parts_t;
 
 void client_parts_deinit (client_parts_t *self);
@@ -43,5 +44,8 @@ bool client_cursor_read (client_parts_t *self, dt_bytes_t top, const char *curso
 // Append the cursor of parts that all have an index, without a terminating zero. It reorders `parts`,
 // whose first item is the watched path.
 void client_cursor_write (client_part_t *parts, size_t count, dt_buffer_t *out);
+
+// End a cursor with its cluster, unless that is 0.
+void client_cursor_write_cluster (uint64_t cluster, dt_buffer_t *out);
 
 #endif // CLIENT_WATCH_CURSOR_H

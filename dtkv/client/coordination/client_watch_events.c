@@ -17,6 +17,7 @@ void client_watch_events_init (client_watch_events_t *self, const dt_watch_optio
                                const dt_range_t *range, client_parts_t *parts)
 {
     *self = (client_watch_events_t){.options = *options, .is_ranged = range != NULL};
+    self->cluster = parts->cluster;
     if (range) {
         self->range = *range;
         self->range.from = s_copy (range->from);
@@ -114,6 +115,7 @@ void client_watch_events_end (client_watch_events_t *self, int code)
 static void s_restart (client_watch_events_t *self)
 {
     client_merge_restart (&self->merge);
+    self->cluster = 0;
     self->last.code = 0;
     self->has_begun = self->is_shown = self->tells_ready = false;
     self->tells_begin = self->merge.phase == CLIENT_MERGE_LOADING;
@@ -165,6 +167,15 @@ void client_watch_events_reply (client_watch_events_t *self, client_watch_source
     }
     if (!client_merge_opened (&self->merge, lane, &answer)) {
         s_miss (self, DT_MOVED, 0);
+    }
+}
+
+void client_watch_events_meet (client_watch_events_t *self, uint64_t cluster)
+{
+    if (self->cluster == 0) {
+        self->cluster = cluster;
+    } else if (cluster != 0 && cluster != self->cluster && self->last.code == 0) {
+        s_miss (self, DT_CLIENT_REQ_ERROR, 0);
     }
 }
 

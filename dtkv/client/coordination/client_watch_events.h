@@ -25,7 +25,8 @@ typedef struct {
     bool is_alone; // A group has only nodes that ignore the parts, so the next stream is sent none.
     bool has_kept; // A write has been taken from its stream and kept back. The caller resets this.
     client_merge_t merge;
-    uint64_t serial; // Counts replies.
+    uint64_t serial;  // Counts replies.
+    uint64_t cluster; // To which its position belongs; 0 until that is known.
 
     // What the user was given.
     const client_watch_source_t *giver; // Of the last event, which must stay valid; or NULL.
@@ -65,6 +66,9 @@ void client_watch_events_prepare (client_watch_events_t *self, client_watch_sour
 void client_watch_events_reply (client_watch_events_t *self, client_watch_source_t *source,
                                 int64_t now_ms, unsigned nodes, client_watch_send_t sent,
                                 const dt_result_t *reply);
+
+// A node of this cluster has replied. If the position belongs to another, changes were missed.
+void client_watch_events_meet (client_watch_events_t *self, uint64_t cluster);
 
 // The user is done with the event before and wants the next. False: there is none yet.
 bool client_watch_events_take (client_watch_events_t *self, dt_watch_event_t *event);

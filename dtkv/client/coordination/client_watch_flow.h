@@ -5,6 +5,7 @@
 #define CLIENT_WATCH_FLOW_H
 
 #include "base/dt_buffer.h"
+#include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/dt_client_watch.h"
 
 // While a watch is paused, its callback does not run, and its last event stays valid.
@@ -32,5 +33,10 @@ uint64_t client_watch_confirm_start (dt_watch_t *self);
 
 // As client_watch_confirmed, but it counts for a watch in one group too.
 uint64_t client_watch_answered (dt_watch_t *self);
+
+// Like dt_watch_range_resume, but it waits for nobody. The range may be NULL.
+int client_watch_start (dt_watch_t **watch_p, dt_client_t *client,
+                        const dt_watch_options_t *options, const dt_range_t *range,
+                        const char *cursor);
 
 #endif // CLIENT_WATCH_FLOW_H

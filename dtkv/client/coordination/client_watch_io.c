@@ -275,8 +275,8 @@ static bool s_tell (dt_watch_t *self)
 {
     dt_watch_event_t event;
     pthread_mutex_lock (&self->mutex);
-    self->telling = self->callback && !self->mute && !self->is_paused &&
-                    client_watch_events_take (&self->events, &event);
+    self->telling = self->callback && !self->mute && !self->is_paused && !self->is_awaited &&
+                    client_watch_take (self, &event);
     bool tells = self->telling;
     pthread_mutex_unlock (&self->mutex);
     if (tells) {
@@ -498,6 +498,7 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
         client_watch_events_reply (&watch->events, &stream->source, self->loop->now_ms,
                                    self->loop->link_count, sent, reply);
     }
+    client_watch_events_meet (&watch->events, self->loop->cluster_id);
     pthread_mutex_unlock (&watch->mutex);
     s_run (watch);
     return true;
@@ -557,6 +558,16 @@ void client_watches_close (dt_client_t *self)
 }
 
 // --- any thread ----------------------------------------------------------------------------------
+
+bool client_watch_take (dt_watch_t *self, dt_watch_event_t *event)
+{
+    if (!self->has_first) {
+        return client_watch_events_take (&self->events, event);
+    }
+    self->has_first = false;
+    *event = self->first;
+    return true;
+}
 
 void client_watch_poke (dt_client_t *client, dt_watch_t *watch, bool destroyed)
 {

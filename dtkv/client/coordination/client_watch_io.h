@@ -27,6 +27,9 @@ struct dt_watch {
     int64_t due_ms;      // when the I/O thread looks at it
     bool mute;           // its callback must not run any more
     bool telling;        // a callback runs
+    bool is_awaited;     // The call that makes it has not returned, so its callback must wait.
+    bool has_first;      // That call has taken this event, which the user has yet to get.
+    dt_watch_event_t first;
 
     // Under the client's lock.
     dt_watch_t *next_poked;
@@ -42,6 +45,9 @@ struct dt_watch {
     bool resumes; // the node has yet to hear that the event before the pause was taken
     client_watch_weigh_fn *weigh; // NULL: none
 };
+
+// Under mutex: the user's next event. False: there is none yet.
+bool client_watch_take (dt_watch_t *self, dt_watch_event_t *event);
 
 // Have the I/O thread look at the watch.
 void client_watch_poke (dt_client_t *client, dt_watch_t *watch, bool destroyed);

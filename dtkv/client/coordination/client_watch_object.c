@@ -42,9 +42,45 @@ static bool s_are_valid (const dt_watch_options_t *options)
                                            options->window_bytes <= WINDOW_BYTES_MAX));
 }
 
+// Under mutex.
+static int s_wait (dt_watch_t *self, uint64_t wait_ms, dt_watch_event_t *event)
+{
+    int64_t until_ms = client_now_ms () + (int64_t) (wait_ms < FOREVER_MS ? wait_ms : FOREVER_MS);
+    struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
+    int code = DT_SUCCESS;
+    while (code == DT_SUCCESS && !client_watch_take (self, event)) {
+        if (self->events.last.code != 0 && self->events.last.kind == DT_WATCH_ENDED) {
+            code = DT_CLOSED;
+        } else if (client_now_ms () >= until_ms) {
+            code = DT_TIMEOUT;
+        } else if (!client_watch_hasten (self)) { // the node may wait for word that the last event was taken
+            pthread_cond_timedwait (&self->changed, &self->mutex, &until);
+        }
+    }
+    return code;
+}
+
+// Wait until a new watch has begun or ended, and otherwise destroy it.
+static int s_await (dt_watch_t **self_p, dt_client_t *client)
+{
+    dt_watch_t *self = *self_p;
+    pthread_mutex_lock (&self->mutex);
+    int code = s_wait (self, client->options.timeout_ms, &self->first);
+    code = code == DT_SUCCESS && self->first.kind == DT_WATCH_AWAY ? self->first.code : code;
+    self->has_first = code == DT_SUCCESS;
+    self->is_awaited = code != DT_SUCCESS;
+    pthread_mutex_unlock (&self->mutex);
+    if (code != DT_SUCCESS) {
+        dt_watch_destroy (self_p);
+        return client_refuse (code, "no node has begun to serve the watch; try again");
+    }
+    client_watch_poke (client, self, false);
+    return DT_SUCCESS;
+}
+
 // range NULL: of the path's children all. cursor NULL: the options say where it begins.
 static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_options_t *options,
-                  const dt_range_t *range, const char *cursor)
+                  const dt_range_t *range, const char *cursor, bool may_wait)
 {
     *watch_p = NULL;
     if (client_is_inherited (client->process)) {
@@ -83,9 +119,13 @@ static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_opti
     pthread_condattr_destroy (&attributes);
     client_watch_events_init (&self->events, &filled, range, &parts);
     self->events.stays = stays;
+    // A state or a position covers what is written before the watch begins.
+    const bool waits = may_wait && !cursor && !options->initial && !options->resume &&
+                       !client->loop->config.polled && client_may_wait (client) == 0;
+    self->is_awaited = waits;
     *watch_p = self; // before the callback can run
     client_watch_poke (client, self, false);
-    return DT_SUCCESS;
+    return waits ? s_await (watch_p, client) : DT_SUCCESS;
 }
 
 static bool s_is_valid_range (const dt_range_t *range, const dt_watch_options_t *options)
@@ -98,7 +138,7 @@ static bool s_is_valid_range (const dt_range_t *range, const dt_watch_options_t 
 
 int dt_watch_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_options_t *options)
 {
-    return s_new (watch_p, client, options, NULL, NULL);
+    return s_new (watch_p, client, options, NULL, NULL, true);
 }
 
 static int s_new_ranged (dt_watch_t **watch_p, dt_client_t *client,
@@ -111,7 +151,16 @@ static int s_new_ranged (dt_watch_t **watch_p, dt_client_t *client,
                               "invalid range watch: the range must not be NULL, each bound may "
                               "have at most 65535 bytes, and the depth must not be DT_WATCH_NODE");
     }
-    return s_new (watch_p, client, options, range, cursor);
+    return s_new (watch_p, client, options, range, cursor, true);
+}
+
+int client_watch_start (dt_watch_t **watch_p, dt_client_t *client,
+                        const dt_watch_options_t *options, const dt_range_t *range,
+                        const char *cursor)
+{
+    return range && !s_is_valid_range (range, options)
+               ? s_new_ranged (watch_p, client, options, range, cursor)
+               : s_new (watch_p, client, options, range, cursor, false);
 }
 
 int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
@@ -123,7 +172,7 @@ int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
 int dt_watch_resume (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_options_t *options,
                      const char *cursor)
 {
-    return s_new (watch_p, client, options, NULL, cursor);
+    return s_new (watch_p, client, options, NULL, cursor, true);
 }
 
 int dt_watch_range_resume (dt_watch_t **watch_p, dt_client_t *client,
@@ -167,8 +216,6 @@ int dt_watch_next (dt_watch_t *self, uint64_t wait_ms, dt_watch_event_t *event)
     if (client_is_inherited (self->process)) {
         return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
     }
-    int64_t until_ms = client_now_ms () + (int64_t) (wait_ms < FOREVER_MS ? wait_ms : FOREVER_MS);
-    struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
     pthread_mutex_lock (&self->mutex);
     dt_client_t *client = self->client;
     int code = self->callback
@@ -176,15 +223,7 @@ int dt_watch_next (dt_watch_t *self, uint64_t wait_ms, dt_watch_event_t *event)
                                     "dt_watch_next cannot be used on a watch that has a callback")
                : client ? client_may_wait (client)
                         : DT_SUCCESS;
-    while (code == DT_SUCCESS && !client_watch_events_take (&self->events, event)) {
-        if (self->events.last.code != 0 && self->events.last.kind == DT_WATCH_ENDED) {
-            code = DT_CLOSED;
-        } else if (client_now_ms () >= until_ms) {
-            code = DT_TIMEOUT;
-        } else if (!client_watch_hasten (self)) { // the node may wait for word that the last event was taken
-            pthread_cond_timedwait (&self->changed, &self->mutex, &until);
-        }
-    }
+    code = code ? code : s_wait (self, wait_ms, event);
     client_watch_hasten (self);
     pthread_mutex_unlock (&self->mutex);
     return code;
@@ -255,7 +294,9 @@ uint64_t client_watch_answered (dt_watch_t *self)
 void client_watch_write_cursor (dt_watch_t *self, dt_buffer_t *out)
 {
     pthread_mutex_lock (&self->mutex);
+    const size_t before = out->bytes;
     client_merge_write_cursor (&self->events.merge, out);
+    client_cursor_write_cluster (out->bytes > before ? self->events.cluster : 0, out);
     pthread_mutex_unlock (&self->mutex);
 }
 

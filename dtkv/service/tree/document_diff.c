@@ -203,6 +203,7 @@ bool document_diff_complete_cursor (service_caller_t *caller, dt_bytes_t path, d
     if (is_completed) {
         dt_buffer_clear (cursor);
         client_cursor_write (parts.items, parts.count, cursor);
+        client_cursor_write_cluster (parts.cluster, cursor);
         dt_buffer_append (cursor, "", 1);
     }
     client_parts_deinit (&parts);

@@ -80,7 +80,7 @@ static int s_copy_children (s_attempt_t *self, dt_bytes_t top)
     dt_result_free (&move->result);
     dt_client_t *client = move->caller->client;
     const dt_bytes_t path = document_whole_path (&self->path, move->from, top);
-    int code = client_list_across (client, path, &page, &options, &move->result);
+    int code = client_list_across (client, path, &page, NULL, &options, &move->result);
     const bool is_joined = code != DT_MOUNT_POINT;
     code = is_joined ? code : dt_client_list (client, path, &page, &options, &move->result);
     if (code != DT_SUCCESS || !dt_result_list (move->result, &items, &next, &count)) {
