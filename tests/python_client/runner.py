@@ -44,7 +44,12 @@ def names(errors: List[Optional[dongting.DongtingError]]) -> List[Optional[str]]
 
 
 def within(ends: Optional[Json]) -> Any:
-    return None if ends is None else Range(data(ends.get("from", "")), data(ends.get("to")))
+    names = {"from": "start", "to": "stop"}
+    return None if ends is None else Range(**{names[end]: data(name) for end, name in ends.items()})
+
+
+def removal(ends: Json) -> Any:
+    return within(ends) if ends else Range.all()
 
 
 def past(call: Json) -> Optional[int]:
@@ -110,7 +115,7 @@ def condition(kind: str, path: str, *operands: Any) -> If:
             what,
             relation,
             data(given) if what == "value" else int(given),
-            within=within(ends[0]) if ends else None,
+            **({"within": within(ends[0])} if ends else {}),
         )
     return (
         If.value(data(path), data(operands[0]))
@@ -127,7 +132,7 @@ def operation(kind: str, subject: Any, operand: Any = None, extra: Any = None) -
             data(subject), data(operand), session=int(extra) if extra else None, parents=False
         ),
         "remove": lambda: do.remove(data(subject), missing_ok=bool(operand)),
-        "remove_range": lambda: do.remove_range(data(subject), within(operand)),
+        "remove_range": lambda: do.remove_range(data(subject), removal(operand)),
         "list": lambda: do.page(data(subject), within=within(operand)),
         "increment": lambda: do.increment(data(subject), int(operand)),
         "publish": lambda: do.publish(data(subject), data(operand)),
@@ -242,7 +247,7 @@ class Client:
             "count": await got(
                 self.options(call).remove_range(
                     data(call["path"]),
-                    within(call["range"]),
+                    removal(call["range"]),
                     missing_ok=call.get("absent_ok", False),
                 )
             )

@@ -56,11 +56,21 @@ def test_who_is_cancelled_leaves_the_queue_of_a_lock(workspace: lib.Workspace) -
     run(workspace, work)
 
 
+def test_a_watch_that_is_not_awaited_in_time_is_refused(workspace: lib.Workspace) -> None:
+    async def work(store: aio.Store, _: str) -> None:
+        awaited, late = await store.watch("x"), store.watch("x")
+        await store.put("x", "1")
+        lib.check_equal((await awaited.next()).value, b"1")
+        await raises(TypeError, late.next())
+
+    run(workspace, work)
+
+
 def test_a_closed_store_says_so_to_all_who_wait(workspace: lib.Workspace) -> None:
     async def work(_: aio.Store, endpoint: str) -> None:
         store = await aio.connect(endpoint)
         await store.put("x", "1")
-        lock, watch = store.lock("l"), store.watch("x")
+        lock, watch = store.lock("l"), await store.watch("x")
         await lock.acquire()
         waiting = [
             asyncio.ensure_future(waits)

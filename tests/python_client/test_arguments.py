@@ -63,12 +63,26 @@ class Conditions(unittest.TestCase):
             with self.assertRaisesRegex(TypeError, "not Future"):
                 call(future)
 
-    def test_and_and_or_warn_that_they_drop_a_condition_or_operation(self) -> None:
-        first: Any
+    def test_a_condition_or_operation_is_not_a_boolean(self) -> None:
         for first in (If.exists("a"), do.put("a", "1")):
-            with self.assertWarnsRegex(RuntimeWarning, "put them in a list") as caught:
-                self.assertIs(first or None, first)
-            self.assertEqual(caught.filename, __file__)
+            with self.assertRaisesRegex(TypeError, "put them in a list"):
+                bool(first)
+
+    def test_none_is_not_a_condition(self) -> None:
+        for call in (
+            lambda: wrong.compare_and_set("a", "1", version=None),
+            lambda: wrong.compare_and_set("a", "1", expected=None, version=1),
+            lambda: wrong.If.compare("a", "version", "==", 1, within=None),
+        ):
+            self.assertRaises(TypeError, call)
+        self.assertRaises(ValueError, If.exists, "")
+
+    def test_a_removal_refuses_a_bound_that_is_missing_or_empty(self) -> None:
+        missing: Any
+        for missing in (None, "", b""):
+            for within in (Range(), Range(missing), Range("a", missing), Range(stop=missing)):
+                self.assertRaises((TypeError, ValueError), do.remove_range, "d", within)
+        self.assertRaisesRegex(ValueError, "Range.all", do.remove_range, "d", Range.prefix(""))
 
     def test_a_condition_without_its_operand_raises(self) -> None:
         for make in (wrong.If.version, wrong.If.modified, wrong.If.value):
@@ -85,11 +99,10 @@ class Conditions(unittest.TestCase):
         )
         self.assertEqual(do.compare_and_set("a", "", version=0).body, [b"a", 1, 0, b"", do.PARENTS])
 
-    def test_a_mkdir_that_must_create_warns_in_a_transaction(self) -> None:
+    def test_a_mkdir_that_must_create_is_refused_in_a_transaction(self) -> None:
         for ttl in (None, 5):
-            with self.assertWarnsRegex(RuntimeWarning, "If.absent"):
-                made = do.transaction([], [do.mkdir("d", ttl=ttl, exist_ok=False)])
-            self.assertEqual(made.body, do.transaction([], [do.mkdir("d", ttl=ttl)]).body)
+            with self.assertRaisesRegex(ValueError, "If.absent"):
+                do.transaction([], [do.mkdir("d", ttl=ttl, exist_ok=False)])
 
     def test_guards_add_up(self) -> None:
         view = View(Options()).using(guards=[("a", 1)]).using(guards=[("b", 2)]).using(timeout=1)
@@ -117,7 +130,7 @@ class Arguments(unittest.TestCase):
             "value": "1",
             "values": {"a": "1"},
             "paths": ["a"],
-            "within": Range(),
+            "within": Range.all(),
         }
         call: Any
         for call in (
@@ -158,17 +171,15 @@ class Arguments(unittest.TestCase):
             with self.assertRaisesRegex(TypeError, "recursve"):
                 call(**given, recursve=True)
 
-    def test_doubtful_calls_go_ahead_with_a_warning(self) -> None:
-        with self.assertWarnsRegex(RuntimeWarning, "keep_ttl"):
+    def test_an_option_that_would_be_ignored_is_refused(self) -> None:
+        with self.assertRaisesRegex(ValueError, "keep_ttl"):
             do.put("a", "1", keep_ttl=True, convert=True)
-        with self.assertWarnsRegex(RuntimeWarning, "shared"):
-            self.assertEqual(Lock(self.engine, "l", shared=True, permits=2)._mode, 2)
-        with self.assertWarnsRegex(RuntimeWarning, "after"):
-            parts = Watch(self.engine, "w", initial=True, after=0).merge.parts
-        self.assertEqual(parts, {b"w": (0, None)})
-        self.world.do(do.get("a"))  # Lets the task of the watch start.
-        with self.assertWarnsRegex(RuntimeWarning, "current state"):
-            self.assertEqual(do.count("d", at=0).body, do.count("d").body)
+        with self.assertRaisesRegex(ValueError, "shared"):
+            Lock(self.engine, "l", shared=True, permits=2)
+        with self.assertRaisesRegex(ValueError, "after"):
+            Watch(self.engine, "w", initial=True, after=0)
+        with self.assertRaisesRegex(ValueError, "current state"):
+            do.count("d", at=0)
 
     def test_none_stands_for_the_default_group_and_session_ttl(self) -> None:
         absent: Any = None

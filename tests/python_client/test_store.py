@@ -372,7 +372,7 @@ def test_no_result_of_a_committed_transaction_raises(workspace: lib.Workspace) -
             lambda path: do.mkdir(path + ".temporary", ttl=60),
             lambda path: do.swap(path + ".new", "1"),
             lambda path: do.put_next(path + ".next", "1"),
-            lambda path: do.remove_range(path + ".none", dongting.Range(), missing_ok=True),
+            lambda path: do.remove_range(path + ".none", dongting.Range.all(), missing_ok=True),
             lambda path: do.remove_many([path], atomic=False),
         ]
         commits = 0
@@ -387,6 +387,40 @@ def test_no_result_of_a_committed_transaction_raises(workspace: lib.Workspace) -
         lib.check_equal(store.transaction([], [do.node("none")]).results, [None])
 
 
+def test_a_watch_has_begun_when_the_call_returns(workspace: lib.Workspace) -> None:
+    endpoint = workspace.node().endpoint
+    with connect(endpoint) as store, connect(endpoint) as other:
+        store.topic_add("t")
+        for number in range(20):
+            watch, reader = store.watch("k"), store.read("t", start="end", follow=True)
+            other.transaction([], [do.put("k", str(number)), do.publish("t", str(number))])
+            for each in watch, reader:
+                lib.check_equal(each.next(lib.WAIT_S).value, b"%d" % number)
+                each.close()
+
+
+def test_a_listing_shows_one_moment(workspace: lib.Workspace) -> None:
+    with connect(workspace.node().endpoint) as store:
+        values = {f"d.{name}": name.encode() * 600_000 for name in "abc"}
+        for options in {}, {"recursive": True}, {"reverse": True}:
+            store.put_many(values)
+            listing = iter(store.list("d", **options))
+            nodes = [next(listing)]
+            store.put_many({path: "new" for path in values})
+            lib.check({node.path: node.value for node in [*nodes, *listing]} == values, options)
+
+
+def test_a_cursor_names_its_cluster(workspace: lib.Workspace) -> None:
+    old, new = (workspace.node(f"n{n}", cluster_id=n).endpoint for n in (1, 2))
+    with connect(old) as store, store.watch("k") as watch:
+        cursor = watch.cursor
+    with connect(new) as store:
+        for number in range(10):
+            store.put("k", str(number))
+        with store.watch("k", after=cursor) as watch:
+            lib.check_equal((next(watch).kind, watch.missed_cause), ("missed", "future"))
+
+
 def test_a_mirror_raises_after_a_fork(workspace: lib.Workspace) -> None:
     with dongting.connect(workspace.node().endpoint) as store, store.mirror("app") as mirror:
         for read in lambda: mirror.value, lambda: mirror.wait_for(lambda _: True):
@@ -399,7 +433,7 @@ def test_a_mirror_raises_after_a_fork(workspace: lib.Workspace) -> None:
             read()
 
 
-def test_a_mirror_keeps_its_value_in_a_child_of_multiprocessing(workspace: lib.Workspace) -> None:
+def test_a_mirror_raises_in_a_child_of_multiprocessing(workspace: lib.Workspace) -> None:
     program = f"""
 import concurrent.futures, multiprocessing, os, sys
 sys.path.insert(0, {os.path.join(ROOT, 'dtkv/client/python')!r})
@@ -408,9 +442,10 @@ store = dongting.connect(sys.argv[1])
 store.put("app", "v")
 mirror = store.mirror("app")
 def read():
-    if os.fork() == 0:
-        os._exit(isinstance(mirror.error, dongting.Closed))
-    print(mirror.value, mirror.wait_for(bool), mirror.stale, mirror.error, os.wait()[1] >> 8, flush=True)
+    try:
+        print(mirror.value, flush=True)
+    except dongting.Closed:
+        print("closed", flush=True)
 context = multiprocessing.get_context("fork")
 with context.Pool(1) as pool:
     pool.apply(read)
@@ -419,8 +454,7 @@ with concurrent.futures.ProcessPoolExecutor(1, context) as pool:
 context.Process(target=read).start()
 """
     ran = lib.run([sys.executable, "-Bc", program, workspace.node().endpoint])
-    lib.check_equal(ran.out.splitlines(), [b"v v True None 1"] * 3)
-    lib.check_equal(ran.err.count("keeps its last value"), 3, "one warning in each child")
+    lib.check_equal(ran.out.splitlines(), [b"closed"] * 3)
 
 
 def test_what_a_program_owns_goes_when_it_ends(workspace: lib.Workspace) -> None:

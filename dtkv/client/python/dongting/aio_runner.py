@@ -17,7 +17,7 @@ from .kernel import FOREVER, Task
 from .keys import KeyFile
 from .label import process_label
 from .pool import Launch, Outcome, refuse_generator
-from .shell import Process, result_of
+from .shell import Process, Start, result_of
 from .sockets import Sockets
 from .take import Delivery
 
@@ -118,6 +118,12 @@ class Runner(Process):
         self.check()
         self._soon()
         return make()
+
+    def start_now(self, _begin: Callable[[], object]) -> Start:
+        """The caller has to wait until a watch or reader has begun, before it waits for anything else."""
+        start = Start()
+        self._loop.call_soon(start.pass_turn)
+        return start
 
     def clean_up(self, callback: Callable[[], None]) -> None:
         """Call this at once for a cancelled caller, who must find it done: a lock is then no longer `held`."""

@@ -3,17 +3,12 @@
 import inspect
 import math
 import operator
-import warnings
 from datetime import timedelta
 from typing import Any, Iterable, List, Optional, Type, TypeVar, Union
 
 T = TypeVar("T")
 Duration = Union[float, timedelta]  # a number counts seconds
-
-
-def warn_of_doubt(message: str) -> None:
-    """Report a call that occurs in correct programs as well as in mistaken ones. Python shows each message once."""
-    warnings.warn(message, RuntimeWarning, stacklevel=2)
+OMITTED: Any = type("Omitted", (), {"__repr__": lambda _: "..."})()  # where None is refused
 
 
 def to_flag(name: str, value: Any) -> bool:

@@ -26,7 +26,7 @@ async def _count_tree(engine: Engine, options: Options, path: bytes, is_mounted:
     )
     for _ in range(ATTEMPTS):
         total, *uncounted = await engine.do(request, options)
-        mounts, _ = await mounts_below(engine, options, path) if uncounted else ([], 0)
+        mounts = await mounts_below(engine, options, path) if uncounted else []
         if len(mounts) == sum(uncounted):
             for mount in mounts:
                 total += await _count_tree(engine, options.elsewhere(), mount, True)

@@ -93,6 +93,7 @@ class Link:
         self.began = 0.0  # the connection
         self.limit = 0.0  # the connection is given up if it is not ready by then
         self.node = 0  # the id with which the node greeted
+        self.cluster = 0  # and that of its cluster
         self.attempt = 0  # counts connections
         self.failures = 0  # in a row
         self.due = 0.0  # no new attempt before
@@ -323,7 +324,7 @@ class Links:
             self.closed_by(link, failure, reply.code == PROTOCOL_VERSION, reply.reason)
             return
         link.state = READY
-        link.node = reply.body[3]
+        link.cluster, link.node = reply.body[2:4]
         link.failures = 0
         link.trouble, link.reason = "", 0
         link.refusals = 0

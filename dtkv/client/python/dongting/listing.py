@@ -1,8 +1,7 @@
 """A directory page by page, across mount points. Pure.
 
-If the node cannot join the groups' pages, each group is listed by itself. A subtree may then change groups between two
-pages. If it leaves, the next page skips its remaining keys, so the mount points are read again, and the listing
-continues behind the new one. If it comes back, the next page repeats its keys, which are dropped.
+All pages show the moment of the first, which the node names. If it cannot join the groups' pages, each group is listed
+by itself. A page fails if a subtree has changed groups since its moment.
 """
 
 from collections import deque
@@ -11,17 +10,18 @@ from typing import TYPE_CHECKING, Any, Deque, List, NamedTuple, Optional, Set, T
 
 from . import operations as do
 from .arguments import to_flag, to_number
-from .codes import CLIENT_REQ_ERROR, DENIED, MOUNT_POINT, NOT_FOUND, PARENT_NOT_DIR
+from .codes import CLIENT_REQ_ERROR, COMPACTED, DENIED, MOUNT_POINT, NOT_FOUND, PARENT_NOT_DIR
 from .document import is_types_key
-from .errors import DongtingError
+from .errors import DongtingError, error_of
 from .kernel import log
 from .names import Path
-from .operations import Node, Page, Range, Request, T, to_path, to_value
+from .operations import Node, Page, Range, Reply, Request, T, to_path, to_value
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
 
 DESCRIBE_S = 2.0  # a listing waits so long for a mounted group, and half as long after each failure
+CHANGED = "the store has changed during the listing; list again, and upgrade nodes before 0.7.0"
 
 
 class Position(NamedTuple):
@@ -29,17 +29,11 @@ class Position(NamedTuple):
 
     path: bytes
     after: Optional[bytes] = None
-    entered: bytes = b""  # the path of the last mount point whose subtree has been listed
+    moment: Optional[bytes] = None  # of the first page, if the node has named one
+    first_at: int = 0  # the index of that page
 
     def join(self, name: bytes) -> bytes:
         return self.path + b"." + name if self.path else name
-
-    def has_listed(self, path: bytes) -> bool:
-        return bool(self.entered) and (path + b".").startswith(self.entered + b".")
-
-    def behind(self, mount: bytes) -> "Position":
-        """The position after a mount point and its subtree."""
-        return Position(self.path, mount[len(self.join(b"")) :], mount)
 
 
 def page_below(operation: int, body: List[Any]) -> Request[Any]:
@@ -54,11 +48,11 @@ def page_below(operation: int, body: List[Any]) -> Request[Any]:
     )
 
 
-def across_groups(request: Request[T]) -> Request[Optional[T]]:
+def across_groups(request: Request[T], *moment: Any) -> Request[Optional[T]]:
     """A recursive list or count that includes the mounted subtrees, at one moment. None: the node cannot do that."""
     return Request(
         do.LIST,
-        [*(request.body or ()), True],
+        [*(request.body or ()), True, *moment],
         lambda reply: None if reply.code or len(reply.body) < 5 else request.read(reply),
         places=request.places,
         good=(0, CLIENT_REQ_ERROR, MOUNT_POINT),
@@ -66,30 +60,29 @@ def across_groups(request: Request[T]) -> Request[Optional[T]]:
     )
 
 
-async def mounts_below(
-    engine: "Engine", options: "Options", path: bytes
-) -> Tuple[List[bytes], int]:
-    """The mount points that the group of a path has below it, and the index of their first page."""
+async def mounts_below(engine: "Engine", options: "Options", path: bytes) -> List[bytes]:
+    """The mount points that the group of a path has below it."""
     found: List[bytes] = []
-    after, first_at = None, 0
+    after = None
     while True:
         body = [path, do.MOUNTS_ONLY | do.RECURSIVE | do.KEYS_ONLY, None, None, after]
-        items, after, at = await engine.do(page_below(do.LIST, body), options)
+        items, after, _ = await engine.do(page_below(do.LIST, body), options)
         found += [Position(path).join(to_value(item[0])) for item in items]
-        first_at = first_at or at
         if after is None:
-            return found, first_at
+            return found
 
 
 class Listing:
     """Iterate over a directory's children, sorted by name. Pages are fetched as they are needed.
+
+    They all show the moment at which the first was read. If the node's history has lost that, Compacted is raised.
 
     recursive: include the whole subtree, also behind mount points. A directory comes before its children.
     values: if False, fetch only the names.
     meta: also fetch the metadata.
     within: only the children in this range.
     reverse: start with the last child.
-    at: list the children as they were at this index. 0 reads the current state, with a warning.
+    at: list the children as they were at this index.
     limit: return at most this many items.
     types: if False, leave out the `%types` keys.
     """
@@ -123,13 +116,13 @@ class Listing:
         self.nodes: Deque[Node] = deque()
         self._engine = engine
         self._options = options
+        self._at, self._is_ranged = at, within is not None or bool(reverse) or at is not None
         self._recursive, self._values, self._meta = recursive, values, meta
         self._types = to_flag("types", types)
         self._is_joined = recursive  # the node includes the mounted subtrees
         self._patience = 0.0 if at else DESCRIBE_S
         self._wanted = None if limit is None else to_number("limit", limit)  # still
-        self._mounts: Set[bytes] = set()  # one that has gone does no harm
-        self._mounts_as_of = (b"", 0)  # none below this path is missing at this index
+        self._mounts: Set[bytes] = set()  # if the pages do not show them
         self._top = to_path(path)
         self._left = [Position(self._top)]  # where to go on; the last comes first
 
@@ -140,28 +133,26 @@ class Listing:
         """
         while self._left and not self.nodes and self._wanted != 0:
             position = self._left[-1]
-            if self._is_joined:
-                await self._fetch_joined(position)
+            # Names do not show mount points. These are read before and after the page, so that none is missed.
+            needs_mounts = self._recursive and not (
+                self._is_joined or self._values or position.after
+            )
+            if needs_mounts:
+                await self._find_mounts(position.path)
+            fetched = await self._fetch(position)
+            if fetched is None and position.after:
+                raise error_of(COMPACTED, CHANGED, do.to_text(position.path))
+            if fetched is None:
+                self._is_joined = False
                 continue
-            path, after, _ = position
-            if self._recursive and not self._values and after is None:
-                await self._find_mounts(path)
-            request = self._page(path, after=after, limit=self._wanted or 0)
-            got = await self._engine.do(request, self._options_for(path))
-            if after is None and self._values:
-                self._mounts_as_of = (
-                    path,
-                    got.at,
-                )  # the nodes of a first page say it themselves
-            if self._recursive and self._mounts_as_of != (path, got.at):
-                await self._find_mounts(path)
-            await self._describe_mounts(position, got.nodes)
-            if not self._is_at(position):
-                continue
-            self._left.pop()
-            if self._recursive and self._enter_departed(position):
-                continue
-            self._take(self._up_to_a_mount(position, got))
+            got, following = fetched
+            if needs_mounts:
+                await self._find_mounts(position.path)
+            if not self._is_joined:
+                await self._describe_mounts(got.nodes)
+            if self._is_at(position):
+                self._left.pop()
+                self._take(self._up_to_a_mount(following, got))
         return bool(self.nodes or (self._left and self._wanted != 0))
 
     def close(self) -> None:
@@ -179,28 +170,36 @@ class Listing:
             self._wanted -= len(nodes)
         self.nodes.extend(nodes)
 
-    async def _fetch_joined(self, position: Position) -> None:
-        request = self._page(self._top, after=position.after, limit=self._wanted or 0)
-        got = await self._engine.do(across_groups(request), self._options)
-        if got is None:
-            self._is_joined = False
-        elif self._is_at(position):
-            self._left = [] if got.after is None else [Position(self._top, to_value(got.after))]
-            self._take(got.nodes)
+    async def _fetch(self, position: Position) -> Optional[Tuple[Page, Position]]:
+        """A page, and the position with its moment. None: the node cannot join the groups."""
+        path, after, moment, first_at = position
+        at = (self._at or first_at or None) if self._is_ranged else None
+        page = self._page(path, after=after, limit=self._wanted or 0, at=at)
+
+        def read(reply: Reply) -> Tuple[Page, Position]:
+            named = moment or (reply.body[5] if len(reply.body) > 5 else None)
+            if first_at and not (moment or at) and reply.at != first_at:
+                raise error_of(COMPACTED, CHANGED, do.to_text(path))
+            return page.read(reply), Position(path, after, named, first_at or reply.at)
+
+        request = Request(page.operation, page.body, read, places=page.places, reads=True)
+        if self._is_joined:
+            return await self._engine.do(across_groups(request, moment or 0), self._options)
+        if not self._is_ranged:
+            request.body = [*(page.body or ()), None, moment or 0]
+        got: Tuple[Page, Position] = await self._engine.do(request, self._options_for(path))
+        return got
 
     def _options_for(self, path: bytes) -> "Options":
         return self._options if path == self._top else self._options.elsewhere()
 
     async def _find_mounts(self, path: bytes) -> None:
-        """Add the present mount points below a path to those that are known."""
-        mounts, at = await mounts_below(self._engine, self._options_for(path), path)
-        self._mounts.update(mounts)
-        self._mounts_as_of = (path, at)
+        self._mounts.update(await mounts_below(self._engine, self._options_for(path), path))
 
-    async def _describe_mounts(self, position: Position, nodes: List[Node]) -> None:
+    async def _describe_mounts(self, nodes: List[Node]) -> None:
         """Give mount points the flags and metadata of the directories or topics that they lead to."""
         for number, node in enumerate(nodes):
-            if node.is_mount and node.is_directory and not position.has_listed(to_path(node.path)):
+            if node.is_mount and node.is_directory:
                 nodes[number] = await self._described(node) if self._patience >= 0.001 else node
                 if self._recursive:  # the rest of the page is read again
                     return
@@ -220,30 +219,15 @@ class Listing:
             (found if self._meta else mount)._replace(flags=flags) if found.is_directory else mount
         )
 
-    def _enter_departed(self, position: Position) -> bool:
-        """If the subtree in which the last page ended has left, list the rest of it first."""
-        names = position.after.split(b".") if position.after else []
-        for depth in range(1, len(names) + 1):
-            mount = position.join(b".".join(names[:depth]))
-            if mount in self._mounts and not position.has_listed(mount):
-                rest = b".".join(names[depth:]) or None
-                self._left += [
-                    position.behind(mount),
-                    Position(mount, rest, position.entered),
-                ]
-                return True
-        return False
-
     def _up_to_a_mount(self, position: Position, got: Page) -> List[Node]:
         """The nodes of a page that come next. What is behind a mount point follows, from another group; then the rest."""
         nodes = got.nodes
-        if position.entered:
-            nodes = [node for node in nodes if not position.has_listed(to_path(node.path))]
-        for number, node in enumerate(nodes if self._recursive else ()):
+        for number, node in enumerate(nodes if self._recursive and not self._is_joined else ()):
             leads_on = node.is_mount and node.is_directory
             if leads_on or (self._mounts and to_path(node.path) in self._mounts):
                 mount = to_path(node.path)
-                self._left += [position.behind(mount), Position(mount)]
+                behind = position._replace(after=mount[len(position.join(b"")) :])
+                self._left += [behind, Position(mount)]
                 return nodes[: number + 1]
         if got.after is not None:
             self._left.append(position._replace(after=to_value(got.after)))

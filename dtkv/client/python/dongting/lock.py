@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Optional, Tuple
 
 import msgpack
 
-from . import arguments, codes, operations as do
+from . import codes, operations as do
 from .arguments import Duration, to_default_flag, to_flag, to_ms, to_number, to_seconds
 from .call import Call, is_outage
 from .errors import DongtingError, Fenced, error_of
@@ -53,7 +53,7 @@ class Lock:
         """
         shared, permits = to_flag("shared", shared), to_number("permits", permits)
         if shared and permits:
-            arguments.warn_of_doubt("a lock ignores `shared` beside `permits`")
+            raise ValueError("a lock is either `shared` or has `permits`: give only one")
         self.path = to_path(path)
         self.token = 0  # of our grant, higher than any before; 0: not held
         self.until = 0.0  # it is held until then for sure

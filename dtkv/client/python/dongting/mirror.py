@@ -5,8 +5,7 @@ directory instead, which gives the value and the type of each write together. It
 a directory, or if the watch is denied.
 """
 
-import os
-import sys
+import copy
 from typing import Any, Callable, Iterator, NamedTuple, Optional, Tuple
 
 from .document import Document, Keys
@@ -21,30 +20,10 @@ from .writes import Write, Writes
 UNLOADED = object()  # None is the value of a key with the type null
 FORKED = (
     "the mirror was opened before a fork, and gets no changes here: connect and open it in each process, "
-    "for example without gunicorn's --preload, or with uWSGI's --lazy-apps"
-)
-FROZEN = (
-    "the mirror of %r keeps its last value in this child of multiprocessing: "
-    "to get changes, connect and open it in the child"
+    "for example in a pool's initializer, without gunicorn's --preload, or with uWSGI's --lazy-apps"
 )
 
 Callback = Optional[Callable[[Any], object]]
-
-_parent_at_fork: object = None
-
-
-def _parent() -> object:
-    """`multiprocessing` replaces this object in its children. After any other fork it stays the same."""
-    return getattr(sys.modules.get("multiprocessing"), "parent_process", lambda: None)()
-
-
-def _note_fork() -> None:
-    global _parent_at_fork
-    _parent_at_fork = _parent()
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_note_fork)
 
 
 class Status(NamedTuple):
@@ -217,7 +196,6 @@ class BaseMirror:
         self._on_change, self._on_stale = on_change, on_stale
         self._told = Status()  # what the callbacks know
         self._closed = False
-        self._warned_pid = 0
 
     @property
     def value(self) -> Any:
@@ -235,23 +213,20 @@ class BaseMirror:
     @property
     def error(self) -> Optional[DongtingError]:
         """InvalidValue while the keys are not a valid document, or the error that ended the mirror."""
-        return Closed(FORKED) if self._is_refused() else self._core.status.error
+        return Closed(FORKED) if self._is_inherited() else self._core.status.error
 
     def _is_inherited(self) -> bool:
         """Whoever has closed a mirror knows that its value stays."""
         return self._process.has_forked() and not self._closed
 
-    def _is_refused(self) -> bool:
-        return self._is_inherited() and _parent() is _parent_at_fork
-
     def _status(self) -> Status:
+        """Raises if the value will never be current again, and the user has not asked for that."""
         if self._is_inherited():
-            if self._is_refused():
-                raise Closed(FORKED)
-            if self._warned_pid != os.getpid():
-                self._warned_pid = os.getpid()
-                log.warning(FROZEN, self._core.path)
-        return self._core.status
+            raise Closed(FORKED)
+        status = self._core.status
+        if status.ended and status.error and not self._closed:
+            raise copy.copy(status.error)
+        return status
 
     def _calls(self) -> Iterator[Tuple[Callable[[Any], object], Any]]:
         """The callbacks that are due, with their arguments."""

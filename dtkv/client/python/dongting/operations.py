@@ -8,7 +8,6 @@ Values are bytes; a str is encoded as UTF-8.
 import json
 import math
 import re
-import warnings
 from datetime import datetime, timedelta
 from typing import (
     Any,
@@ -20,6 +19,7 @@ from typing import (
     Literal,
     Mapping,
     NamedTuple,
+    NoReturn,
     Optional,
     Sequence,
     Tuple,
@@ -32,6 +32,7 @@ import msgpack
 
 from . import errors
 from .arguments import (
+    OMITTED,
     Duration,
     to_default_flag,
     to_flag,
@@ -41,7 +42,6 @@ from .arguments import (
     to_number,
     to_queue_ms,
     to_seconds,
-    warn_of_doubt,
 )
 from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
 from .names import Path as Path, join_path
@@ -174,7 +174,7 @@ START_TIME = 3
 
 _REPLY_LIMIT = "the reply would exceed the limit of 4 MiB; ask for fewer values in one request"
 
-_RESERVED = re.compile(r"\.@(source|(timers|producers)(\.[^.]+)?)\Z")  # inside a topic
+_RESERVED = re.compile(r"\.@(source|removed|(timers|producers)(\.[^.]+)?)\Z")  # inside a topic
 
 ONLY_CREATED = (0,)  # the good codes of a mkdir whose directory must not exist
 
@@ -212,16 +212,12 @@ class Reply(NamedTuple):
         return self._replace(extras={**self.extras, 3: message})
 
 
-def _warn_of_truth_test(what: str) -> bool:
-    """`a and b` drops one of the two. Raising would break `if condition:`, which Python asks in the same way."""
-    warnings.warn(
-        f"`and` and `or` do not combine {what}s: Python keeps one of them and drops the other. To require both, "
-        "put them in a list: [a, b]. To require either one, nest a transaction in `otherwise`. To test for a "
-        f"missing {what}, write `is None`.",
-        RuntimeWarning,
-        stacklevel=3,
+def _refuse_truth_test(what: str) -> NoReturn:
+    """`a and b` would drop one of the two, and `if a:` would always be true."""
+    raise TypeError(
+        f"{what}s are not true or false until a transaction runs. To require two, put them in a list: [a, b]. "
+        f"To require either one, nest a transaction in `otherwise`. To test for a missing {what}, write `is None`."
     )
-    return True
 
 
 class Request(Generic[T]):
@@ -269,7 +265,7 @@ class Request(Generic[T]):
         self.claims = claims  # of the jobs that it may settle
 
     def __bool__(self) -> bool:
-        return _warn_of_truth_test("operation")
+        _refuse_truth_test("operation")
 
 
 class Node(NamedTuple):
@@ -322,20 +318,37 @@ class Node(NamedTuple):
         return bool(self.flags & NODE_TOPIC) and not _RESERVED.search(self.path)
 
 
-class Range(NamedTuple):
+class _Ends(NamedTuple):
+    start: Text
+    stop: Optional[Text]
+
+
+class Range(_Ends):
     """The children of a directory from the name `start` up to, but not including, `stop`.
 
-    Names are compared byte by byte. If `stop` is None, the range includes the last child.
+    Names are compared byte by byte. An end that is left out is open. A removal refuses one that is None or empty.
     """
 
-    start: Text = b""
-    stop: Optional[Text] = None
+    _is_bounded = False  # it has an end, and none that was given is None or empty
+
+    def __new__(cls, start: Text = OMITTED, stop: Optional[Text] = OMITTED) -> "Range":
+        given = [end for end in (start, stop) if end is not OMITTED]
+        self = super().__new__(
+            cls, b"" if start is OMITTED else start, None if stop is OMITTED else stop
+        )
+        self._is_bounded = bool(given) and all(given)
+        return self
+
+    @classmethod
+    def all(cls) -> "Range":
+        """All children, also for a removal."""
+        return cls(b"\0")  # no name is lower
 
     @classmethod
     def prefix(cls, begin: Text) -> "Range":
         """The children whose names start with `begin`."""
         stem = to_path(begin).rstrip(b"\xff")  # no byte follows that one
-        return cls(begin, stem[:-1] + bytes([stem[-1] + 1]) if stem else None)
+        return cls(begin, stem[:-1] + bytes([stem[-1] + 1])) if stem else cls(begin)
 
     def ends(self) -> List[Optional[bytes]]:
         """Both ends, in the form that requests use."""
@@ -541,11 +554,8 @@ def _listing(
     """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
     limit = to_number("limit", limit or 0)
     at = None if at is None else to_number("at", at)
-    if at == 0:  # In contrast, get(at=0) reads the state before the first write.
-        warn_of_doubt(
-            "list and count take `at=0` to mean the current state; omit it if you mean that"
-        )
-        at = None
+    if at == 0:  # A node would read the current state.
+        raise ValueError("`at` must be an index from 1 on: leave it out to read the current state")
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
@@ -630,7 +640,7 @@ def put(
     session: attach the key to this session, so that it is removed when the session ends. Other clients may still
         change the key, and a put without `session` detaches it. Raises NotFound if the session has ended.
     keep_ttl: if the key exists, change only its value. ttl, owned and session then apply only to a new key.
-        Give one of them too, because otherwise a key that has expired is created as a permanent one.
+        Without one of them, a key that has expired raises NotFound.
         With ttl or owned, a permanent key raises NotTempNode. In a transaction, this needs feature level 11.
     convert: allow the write to make a permanent key temporary, or a temporary key permanent.
     parents: create missing parent directories.
@@ -647,7 +657,7 @@ def put(
             raise ValueError("keep_ttl keeps the owner and take_over changes it: give only one")
         owned, flags = True, flags | OWNED | TAKE_OVER
     if keep_ttl and convert:
-        warn_of_doubt("put ignores `keep_ttl` beside `convert`")
+        raise ValueError("keep_ttl keeps the lifetime and convert changes it: give only one")
     if session is not None:
         if ttl is not None or owned:
             raise ValueError(
@@ -706,26 +716,29 @@ def compare_and_set(
     path: Path,
     value: Optional[Text],
     *,
-    expected: Optional[Text] = None,
-    version: Optional[int] = None,
+    expected: Optional[Text] = OMITTED,
+    version: int = OMITTED,
     parents: bool = True,
 ) -> Request[bool]:
     """Set a key only if a condition holds, and return whether it held. A `value` of None removes the key.
 
-    expected: the value that the key must have.
+    expected: the value that the key must have, as `get` returns it. So with None, the key must not exist.
     version: the version that the key must have.
 
     Without either, the key must not exist. With both, the write is a transaction, whose condition is `expected`.
     """
     key = to_path(path)
-    if expected is not None and version is not None:
+    if version is None or (expected is None and version is not OMITTED):
+        raise TypeError("a condition of compare_and_set is None: leave out what you do not compare")
+    expected = None if expected is OMITTED else expected
+    if expected is not None and version is not OMITTED:
         both = transaction(
             [If.value(key, expected)],
             [compare_and_set(key, value, version=version, parents=parents)],
             [compare_and_set(key, None, version=_NO_VERSION)],  # fails in the usual way
         )
         return Request(TRANSACTION, both.body, _matched, places=[key], good=(0, CAS_MISMATCH))
-    if version is not None:
+    if version is not OMITTED:
         condition: List[Any] = [1, to_number("version", version)]
     else:
         condition = [0, None if expected is None else to_value(expected)]
@@ -762,6 +775,10 @@ def remove_range(path: Path, within: Range, *, missing_ok: bool = False) -> Requ
     """
     key = to_path(path)
     body = [key, *to_ends(within), _absent_ok(missing_ok)]
+    if not (within._is_bounded or all(within)):
+        raise ValueError(
+            f"a bound of {within} is None or empty: leave an open end out, or write Range.all() to remove all keys"
+        )
     return Request(RANGE_REMOVE, body, lambda reply: int(reply.body[2]), places=[key])
 
 
@@ -1312,7 +1329,7 @@ def _number_of(word: str, words: Any) -> int:
 
 
 class If:
-    """A condition of a transaction. To require several conditions, put them in a list; `and` and `or` drop one."""
+    """A condition of a transaction. To require several conditions, put them in a list."""
 
     def __init__(
         self, kind: int, path: Path, operand: Union[None, int, bytes, List[Any]] = None
@@ -1321,11 +1338,13 @@ class If:
         self.body = [kind, self.path] if operand is None else [kind, self.path, operand]
 
     def __bool__(self) -> bool:
-        return _warn_of_truth_test("condition")
+        _refuse_truth_test("condition")
 
     @classmethod
     def exists(cls, path: Path) -> "If":
         """A key or a directory exists at this path."""
+        if not to_path(path):
+            raise ValueError("the path of If.exists is empty, so it is always true: leave it out")
         return cls(0, path)
 
     @classmethod
@@ -1366,7 +1385,7 @@ class If:
         relation: Relation,
         given: Union[int, Text],
         *,
-        within: Optional[Range] = None,
+        within: Range = OMITTED,
     ) -> "If":
         """Compare the field `what` of a key with `given`.
 
@@ -1381,28 +1400,19 @@ class If:
             _number_of(relation, Relation),
             to_number(what, given) if isinstance(given, int) else to_value(given),
         ]
-        if within is None:
+        if within is OMITTED:
             return cls(8, path, comparison)
         return cls(9, path, [*comparison, *to_ends(within)])
 
 
-def _as_part(request: Request[Any]) -> Request[Any]:
-    """A node lets a transaction continue after a mkdir whose directory exists, so exist_ok=False has no effect there."""
-    if request.good != ONLY_CREATED:
-        return request
-    warn_of_doubt(
-        "a transaction ignores `exist_ok=False`, and continues if the directory exists; "
-        "use the condition If.absent(path)"
-    )
-    if request.operation != TRANSACTION or request.body is None:
-        return request
-    # Its condition would not see the earlier operations of the transaction around it.
-    operation, body = request.body[1][0]
-    return Request(operation, body, _index, places=request.places, owns=request.owns)
-
-
 def _branch(name: str, requests: Iterable[Request[Any]]) -> List[Request[Any]]:
-    return [_as_part(each) for each in to_list(name, requests, Request, "do.put(path, value)")]
+    branch: List[Request[Any]] = to_list(name, requests, Request, "do.put(path, value)")
+    if any(request.good == ONLY_CREATED for request in branch):
+        raise ValueError(
+            "a transaction would continue after mkdir(exist_ok=False) if the directory exists: "
+            "use the condition If.absent(path) instead"
+        )
+    return branch
 
 
 def _item(request: Request[Any]) -> List[Any]:

@@ -65,6 +65,7 @@ class Reader:
         self._options = options
         self._path = to_path(path)
         self._start = to_start(start)
+        self.is_from_now = start == "end"  # it misses what is published before it begins
         self._consumer = None if consumer is None else to_text(to_consumer(consumer))
         self._follow = to_flag("follow", follow)
         self._offset: Optional[int] = None  # of the next page; None until the start is known

@@ -170,6 +170,26 @@ class Handle(Generic[S, C]):
         self._core = core
 
 
+class Start:
+    """With asyncio, the call that makes a watch or reader cannot wait until it has begun. So its caller has to."""
+
+    def __init__(self) -> None:
+        self.is_awaited = False
+        self._is_late = False
+
+    def pass_turn(self) -> None:
+        """The caller has gone on to wait for something else."""
+        self._is_late = not self.is_awaited
+
+    def check(self) -> None:
+        if self._is_late and not self.is_awaited:
+            raise TypeError(
+                "this would miss what was written before it began: `await` the call that makes it, "
+                "or use `async with`"
+            )
+        self.is_awaited = True
+
+
 class Position(Handle[S, WatchCore]):
     """Where a watch is."""
 

@@ -93,7 +93,7 @@ def _watching(
     def watch(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Watch:
         return self._runner.begin(
             lambda: Watch(self, make(self._runner.engine, *arguments, **named))
-        )
+        )._started()
 
     return dressed(watch, make, 1)
 
@@ -151,7 +151,7 @@ class Store(shell.View):
         """Watch a path write by write. The options are those of `watch`."""
         return self._runner.begin(
             lambda: Writes(self, WritesCore(self._runner.engine, path, **options))
-        )
+        )._started()
 
     def publisher(self, path: do.Path) -> Publisher:
         """Make a publisher, which sends many messages to a topic in order without waiting for each."""
@@ -276,8 +276,15 @@ class Nodes(shell.Handle[Store, Listing]):
 class Reader(shell.Cursor[Store]):
     """The iterator that `Store.read` returns. After an error or a cancelled wait it continues where it stopped."""
 
+    def __init__(self, store: Store, core: ReaderCore) -> None:
+        super().__init__(store, core)
+        self._start = shell.Start()
+        if core.is_from_now:
+            self._start = store._runner.start_now(self.__enter__)
+
     def next(self, timeout: Duration = FOREVER) -> Optional[Message]:
         """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
+        self._start.check()
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
             return self._store._runner.take(
@@ -290,6 +297,7 @@ class Reader(shell.Cursor[Store]):
         return self
 
     def __next__(self) -> Message:
+        self._start.check()
         return self._store._runner.take(self._core.messages, self._core.fill)
 
     def close(self) -> None:
@@ -297,7 +305,8 @@ class Reader(shell.Cursor[Store]):
         self._store._runner.clean_up(self._core.close)
 
     def __enter__(self) -> Reader:
-        """Find the start now. Without `with`, the first wait for a message does that."""
+        """Find the start now."""
+        self._start.is_awaited = True
         self._store._runner.wait(self._core.begin())
         return self
 
@@ -502,11 +511,18 @@ class BaseWatch(shell.Position[Store], Generic[T]):
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(store, core)
         self._items: Deque[T] = core.changes
+        self._start = shell.Start()
         # Close the watch when nobody can read it any more.
         weakref.finalize(self, store._runner.post_from_any_thread, core.close)
 
+    def _started(self: W) -> W:
+        if self._core.is_from_now:
+            self._start = self._store._runner.start_now(self.__enter__)
+        return self
+
     def next(self, timeout: Duration = FOREVER) -> Optional[T]:
         """Return the next change, or None if none arrives within `timeout` seconds or the watch is closed."""
+        self._start.check()
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
             return self._store._runner.take(self._items, lambda: self._core.wait(deadline))
@@ -517,6 +533,7 @@ class BaseWatch(shell.Position[Store], Generic[T]):
         return self
 
     def __next__(self) -> T:
+        self._start.check()
         return self._store._runner.take(self._items, lambda: self._core.wait(FOREVER))
 
     def close(self) -> None:
@@ -525,6 +542,7 @@ class BaseWatch(shell.Position[Store], Generic[T]):
 
     def __enter__(self: W) -> W:
         """Wait until a node serves the watch, so that it reports every later write. On failure the watch is closed."""
+        self._start.is_awaited = True
         try:
             self._store._runner.wait(self._core.begun(self._store._options.timeout))
             return self

@@ -24,7 +24,7 @@ from .keys import KeyFile
 from .label import process_label
 from .poller import Poller
 from .pool import Launch, Outcome, name_job, refuse_generator
-from .shell import HURRY_S, Process, result_of
+from .shell import HURRY_S, Process, Start, result_of
 from .sockets import Sockets
 from .take import Delivery
 
@@ -162,6 +162,11 @@ class Runner(Process):
             return make()
 
         return self.wait(work(), methodcaller("close"))
+
+    def start_now(self, begin: Callable[[], object]) -> Start:
+        """Wait until a watch or reader has begun."""
+        begin()
+        return Start()
 
     def clean_up(self, callback: Callable[[], None]) -> None:
         """Have the thread call this for an interrupted caller, who must find it done: a lock is then no longer `held`."""

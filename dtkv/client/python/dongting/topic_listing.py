@@ -19,7 +19,7 @@ async def list_topics(engine: Engine, options: Options, top: bytes) -> List[Topi
             items, more, _ = await engine.do(page_below(TOPIC_LIST, [path, None, after]), options)
             for after, topic, *_ in items:
                 found[after] = to_topic(after, topic)
-        paths += (await mounts_below(engine, options, path))[0]
+        paths += await mounts_below(engine, options, path)
         options = options.elsewhere()
     return [found[path] for path in sorted(found)]
 

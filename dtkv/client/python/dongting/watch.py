@@ -12,13 +12,13 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Callable, Deque, Dict, List, Optional, Sequence, Union
 
 from . import codes
-from .arguments import to_flag, to_number, warn_of_doubt
+from .arguments import to_flag, to_number
 from .errors import DongtingError, error_of
 from .kernel import FOREVER, Promise, log
 from .names import Path
 from .operations import Range, to_ends, to_path, to_text
 from .past import quiet_parts
-from .watch_cursor import Part, Parts, Position, parse_cursor
+from .watch_cursor import Part, Parts, Position, parse_cursor, split_cluster
 from .watch_merge import FINDING, STATE_END, Lane, Merge
 from .watch_stream import Change as Change, Stream  # noqa: PLC0414  programs import it from here
 
@@ -70,13 +70,15 @@ class Watch:
         """
         self.path = to_path(path)
         parts: Optional[Parts] = None
+        self._cluster = 0  # to which its position belongs; 0 until that is known
         if isinstance(after, str):
-            parts = parse_cursor(self.path, after)
+            cursor, self._cluster = split_cluster(after)
+            parts = parse_cursor(self.path, cursor)
         elif after is not None:
             parts = {self.path: Part(0, to_number("after", after))}
         if to_flag("initial", initial) and parts:
-            warn_of_doubt("a watch ignores `after` beside `initial`")
-            parts = None
+            raise ValueError("a watch begins either with `initial` or `after`: give only one")
+        self.is_from_now = not initial and not parts  # it misses what is written before it begins
         self.ends = [] if within is None else to_ends(within)
         self.options: Dict[int, Any] = {
             1: to_number("depth", depth),
@@ -97,7 +99,7 @@ class Watch:
         self._state = (
             State() if initial else None
         )  # None: none is coming, or it is given as it comes
-        self._position = self.merge.position()  # after all of `changes`
+        self._position = self._reached()  # after all of `changes`
         self._before: Dict[int, Optional[Position]] = {}  # by the id of each of `changes`
         self.needs_mounts: bool = False  # set by a mirror: old nodes must serve them too
         self._warning = ""  # the last one that was logged
@@ -198,6 +200,13 @@ class Watch:
             self._ready.resolve(None)
         self._match_streams()
 
+    def meet(self, cluster: int) -> bool:
+        """A stream is about to ask a node of this cluster. False: all begin again, because it is another one."""
+        known, self._cluster = self._cluster, cluster or self._cluster
+        if known not in (0, self._cluster):
+            self.miss("future")
+        return known in (0, self._cluster)
+
     def miss(self, cause: str) -> None:
         """A stream cannot continue, so all begin again."""
         bare, self._bare = self._bare, None
@@ -213,7 +222,7 @@ class Watch:
 
     def advance(self) -> None:
         """Give what can be taken from the merge."""
-        self._position = self.merge.position()
+        self._position = self._reached()
         while not self._over and (piece := self.merge.take()):
             if piece.kind == STATE_END:
                 self._end_state(piece.reached or 0)
@@ -223,7 +232,7 @@ class Watch:
                 self._state.add(piece.changes)
                 if self._state.bytes > STATE_HELD:
                     self._release_state(list(self._state.keys.values()), piece.changes[-1].at)
-            self._position = self.merge.position()
+            self._position = self._reached()
             if self.merge.gathering and self.merge.gathering.is_full():
                 self.miss("history")
         if lane := self.merge.obstacle():
@@ -247,6 +256,10 @@ class Watch:
             self.advance()
         else:
             self.miss("moved")
+
+    def _reached(self) -> Optional[Position]:
+        position = self.merge.position()
+        return position and position._replace(cluster=self._cluster)
 
     def _taken(self) -> Optional[Position]:
         # Read this first: the engine's thread may be adding changes, and then moves it on.

@@ -1,7 +1,8 @@
 """Where a watch is in each group, and that position as text. Pure.
 
-The text is a list like "1.812,2.40:db:cache". Each entry has a group, an index, and the paths of the parts that are at
-that index, relative to the watched path. The first entry also stands for the watched path itself.
+The text is a list like "1.812,2.40:db:cache@3fa9". Each entry has a group, an index, and the paths of the parts that are
+at that index, relative to the watched path. The first entry also stands for the watched path itself. The end is the
+cluster's id in hexadecimal, which plain indexes and cursors of 0.6.0 lack.
 """
 
 import re
@@ -24,6 +25,7 @@ class Position(NamedTuple):
     top: bytes  # the watched path
     parts: Parts  # never changed
     reached: Dict[int, Optional[int]]  # by group: how far its stream has come since
+    cluster: int = 0  # 0: not known
 
     def index_of(self, path: bytes) -> int:
         """Everything up to this index of its group has come for a part."""
@@ -42,13 +44,14 @@ class Position(NamedTuple):
             entries.setdefault((self.parts[path].group, self.index_of(path)), []).append(path)
         first, *others = entries
         skipped = len(self.top) + bool(self.top)
-        return ",".join(
+        parts = ",".join(
             ":".join(
                 [f"{group}.{index}"]
                 + [_escape(path[skipped:]) for path in entries[group, index] if path != self.top]
             )
             for group, index in [first, *sorted(others)]
         )
+        return f"{parts}@{self.cluster:x}" if self.cluster else parts
 
 
 def _escape(path: bytes) -> str:
@@ -57,6 +60,12 @@ def _escape(path: bytes) -> str:
 
 def _unescape(text: str) -> bytes:
     return re.sub(rb"=(..)", lambda found: bytes([int(found[1], 16)]), text.encode())
+
+
+def split_cluster(cursor: str) -> Tuple[str, int]:
+    """A cursor without its cluster, and that cluster or 0."""
+    found = re.fullmatch(r"(.*)@([0-9a-f]{1,16})", cursor)
+    return (found[1], int(found[2], 16)) if found else (cursor, 0)
 
 
 def parse_cursor(top: bytes, cursor: str) -> Parts:

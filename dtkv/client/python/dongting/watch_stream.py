@@ -248,6 +248,8 @@ class Stream:
 
     async def _follow(self, link: Link, old: Optional[OldNode] = None) -> Optional[Reply]:
         """Take what one node tells. Returns its refusal; None: it is gone or silent."""
+        if not self._watch.meet(link.cluster):
+            return None
         links, inbox = self._engine.links, Inbox(self._engine)
         number = links.post(link, do.WATCH_OPEN, [WINDOW], self.group, OPEN_S)
         link.streams[number] = inbox.put
