@@ -50,6 +50,33 @@ def test_the_benchmark_of_javascript_goes_to_its_end(workspace: lib.Workspace) -
     )
 
 
+def test_javascript_misses_no_write_and_lists_one_moment(workspace: lib.Workspace) -> None:
+    program = f"""
+        import {{ connect }} from '{CLIENT}/js/src/index.js';
+        const [store, other] = await Promise.all(process.argv.slice(1).map((at) => connect(at, {{ encoding: 'utf8' }})));
+        const [awaited, late] = [await store.watch('k'), store.watch('k')];
+        const first = store.watch('k').next();
+        await store.put('k', '1');
+        console.log((await awaited.next()).value.value, (await first).value.value, await late.next().catch((error) => error.name));
+        for (let n = 0; n < 10; n++) await other.put('k', '2');
+        const foreign = (await other.watch('k', {{ after: awaited.cursor }}).next()).value;
+        console.log(foreign.type, foreign.cause);
+        for (const options of [{{}}, {{ recursive: true }}, {{ reverse: true }}]) {{
+          const fill = (letter) => store.putMany([...'abc'].map((name) => [`d.${{name}}`, letter.repeat(600000)]));
+          let letters = '';
+          await fill('o');
+          for await (const {{ value }} of store.list('d', options)) (letters += value[0]), await fill('n');
+          console.log(letters);
+        }}
+        await Promise.all([store.close(), other.close()]);
+    """
+    endpoints = [workspace.node(f"n{n}", cluster_id=n).endpoint for n in (1, 2)]
+    lib.check_equal(
+        node("--input-type=module", "-e", program, *endpoints),
+        ["1 1 TypeError", "missed future", "ooo", "ooo", "ooo"],
+    )
+
+
 def test_javascript_goes_from_page_to_page(workspace: lib.Workspace) -> None:
     program = f"""
         import {{ connect }} from '{CLIENT}/js/src/index.js';

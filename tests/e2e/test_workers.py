@@ -112,7 +112,7 @@ def test_a_shutdown_finishes_jobs_within_its_grace_and_releases_the_rest(
     def try_out(bench: Bench) -> None:
         gate = workspace.file(f"{bench.kind}.gate")
         bench.publish(f"echo; while [ -e {gate} ]; do sleep 0.05; done")
-        with bench.worker(concurrency=2, grace=3600) as worker:
+        with bench.worker(concurrency=2) as worker:
             until(lambda: bench.counts("held", "idle_workers") == [1, 1], "the job is held")
             worker.stdout.readline()
             worker.terminate()
@@ -120,13 +120,13 @@ def test_a_shutdown_finishes_jobs_within_its_grace_and_releases_the_rest(
             os.remove(gate)
             worker.wait(lib.WAIT_S)
         bench.publish(HANG)
-        with bench.worker(**({} if bench.kind == "js" else {"grace": 0.1})) as worker:
+        with bench.worker(grace=0.1) as worker:
             worker.stdout.readline()
             if bench.kind == "sync":  # The kernel prefers the thread whose id is given.
                 os.kill(int(os.listdir(f"/proc/{worker.pid}/task")[-1]), signal.SIGTERM)
             else:
                 worker.terminate()
-            worker.wait(20)  # Less than Python's default.
+            worker.wait(20)  # Less than the libraries' default.
         check_equal(bench.counts("acknowledged", "failures", "ready"), [1, 0, 1], bench.kind)
 
     for_each(workspace.node(), ALL, try_out)

@@ -238,6 +238,9 @@ export type Change<V> =
   /** Changes were lost. Discard your copy: the whole state follows, and then `current`. */
   | { type: 'missed'; index: number; cause: 'history' | 'moved' | 'future' | 'interrupted' };
 
+/** A watch or reader. Await it, or its `ready`, before anything else: it has then begun, and misses no later write. */
+export type Starting<T> = T & PromiseLike<T>;
+
 export interface WatchOptions {
   /** 0 for the path alone, 1 to include its children, 2 for the whole subtree. Default: 2. */
   depth?: 0 | 1 | 2;
@@ -563,7 +566,7 @@ export interface WorkOptions extends CallOptions {
 export interface RunOptions {
   /** Run up to so many handlers at once. One that passes the job timeout no longer counts. Without this option, `run` waits for each handler. */
   concurrency?: number;
-  /** Once the worker stops or its `signal` is aborted, running jobs get so many ms. Then they are released. Default: 0 after SIGTERM or SIGINT, and otherwise no limit. */
+  /** Once the worker stops or its `signal` is aborted, running jobs get so many ms. Then they are released. Default: 25000 after SIGTERM or SIGINT, and otherwise no limit. */
   grace?: number;
 }
 
@@ -706,10 +709,10 @@ export interface Store<V = Buffer> {
   remove(path: PathLike, options?: RemoveOptions): Promise<Replaced<V> | false>;
   /** Atomic: all keys are changed, or none. */
   removeMany(paths: PathLike[], options?: RemoveOptions): Promise<{ index: number }>;
-  /** Atomically remove the keys in a range of a directory's children. Subdirectories stay. */
+  /** Atomically remove the keys in a range of a directory's children. Subdirectories stay. No bound may be empty. */
   removeRange(
     path: PathLike,
-    range: Range,
+    range: Range | 'all',
     options?: Omit<RemoveOptions, 'recursive'>,
   ): Promise<Removed<V>>;
   move(from: PathLike, to: PathLike, options?: WriteOptions): Promise<{ index: number }>;
@@ -752,9 +755,9 @@ export interface Store<V = Buffer> {
     options?: ReadOptions,
   ): Promise<{ ttl: number; left: number; paths: string[] }>;
 
-  watch(path: PathLike, options?: WatchOptions): Changes<V>;
+  watch(path: PathLike, options?: WatchOptions): Starting<Changes<V>>;
   /** Watches a path write by write. */
-  watchWrites(path: PathLike, options?: WatchOptions): Writes<V>;
+  watchWrites(path: PathLike, options?: WatchOptions): Starting<Writes<V>>;
   /** Keeps a local, typed copy of a subtree. Resolves once it is loaded. */
   mirror<T = any>(path: PathLike, options?: MirrorOptions<T>): Promise<Mirror<T>>;
 
@@ -818,7 +821,7 @@ export interface Store<V = Buffer> {
   /** The options apply to each of the publisher's requests, so an aborted signal stops it. */
   publisher(path: PathLike, options?: Omit<GuardOptions, 'encoding'>): Publisher;
   /** The messages of a topic, in order. The reader continues at another node after a failure. */
-  read(path: PathLike, options?: ReaderOptions): Reader<V>;
+  read(path: PathLike, options?: ReaderOptions): Starting<Reader<V>>;
   /** Create or move a consumer. `offset` is that of the next message to read. */
   positionSet(
     path: PathLike,
@@ -1019,7 +1022,7 @@ export const op: {
   removeMany(paths: PathLike[], options?: RemoveOptions): Operation<{ index: number }>;
   removeRange(
     path: PathLike,
-    range: Range,
+    range: Range | 'all',
     options?: Omit<RemoveOptions, 'recursive'>,
   ): Operation<Removed<any>>;
   move(from: PathLike, to: PathLike, options?: WriteOptions): Operation<{ index: number }>;

@@ -1,7 +1,7 @@
 // Warns when `put` with `keepTtl` and a lifetime has gone to a group below feature level 11, which
 // renews an existing key.
 
-import { warnOnce } from './doubtful.js';
+import process from 'node:process';
 import { status } from './operations.js';
 import { encode } from './wire.js';
 
@@ -29,9 +29,9 @@ export class KeepTtl {
     const reply = await this.#client.request(request, signal).catch(() => undefined);
     if (reply?.code !== 0) this.#asked.delete(group);
     else if ((reply.body?.level ?? 0) < LEVEL) {
-      warnOnce(
-        'IGNORED_OPTION',
+      process.emitWarning(
         `a group below feature level ${LEVEL} ignores "keepTtl" beside "ttl" or "owned", and renews the key; upgrade all nodes, and then run: dtctl level raise`,
+        { code: 'DONGTING_IGNORED_OPTION' },
       );
     }
   }

@@ -45,6 +45,7 @@ export class Mirror {
   }
 
   get value() {
+    if (this.#subtree.over && this.error && !this.#closed) throw this.error;
     return this.#subtree.value;
   }
 
@@ -57,7 +58,7 @@ export class Mirror {
   }
 
   #advance() {
-    const { value, error } = this;
+    const { value, error } = this.#subtree;
     this.#due = false;
     this.#client.enter(() => this.#subtree.advance());
     if (value !== undefined && this.error && this.error.message !== error?.message) {
@@ -75,7 +76,8 @@ export class Mirror {
   /** @param {MirrorOptions<any>['onChange']} onChange @param {MirrorOptions<any>['onStale']} onStale */
   async #callBack(onChange, onStale) {
     for (let value, stale = false; !this.#closed;) {
-      if (!Object.is(value, this.value)) await this.#call(onChange, (value = this.value));
+      const latest = this.#subtree.value;
+      if (!Object.is(value, latest)) await this.#call(onChange, (value = latest));
       else if (stale === this.stale) {
         if (this.#subtree.over) return;
         await this.#waiters.wait();

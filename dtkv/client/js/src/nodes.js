@@ -30,6 +30,7 @@ const CAUSES = [KEY_REFUSED, CONNECTION_LIMIT, UNREACHABLE, UNKNOWN_HOST]; // th
 export class Link {
   up = false;
   node = 0; // the id with which the node greeted on this connection
+  cluster = ''; // and that of its cluster, in hexadecimal
   heard = 0;
   pinged = 0; // 0: no ping is unanswered
   failures = 0; // in a row
@@ -202,6 +203,7 @@ export class Nodes {
         return;
       }
       link.node = Number(node);
+      link.cluster = reply.body[2] ? reply.body[2].toString(16) : '';
       link.failures = link.reason = 0;
       link.limited = false;
       this.#ask(link);

@@ -2,7 +2,6 @@
 
 import { Buffer } from 'node:buffer';
 import { decode } from '@msgpack/msgpack';
-import { OF_NEW_KEY, warnOnce } from './doubtful.js';
 import { DongtingError, codes } from './errors.js';
 import { checked, joinPath } from './names.js';
 import { LISTING, asking, done, writing } from './operation.js';
@@ -41,7 +40,10 @@ const REPLY_LIMIT =
 /** This bit is set in session ids that clients choose, and clear in those that the cluster assigns. */
 export const WISHED = 1n << 63n;
 
-const RESERVED = /\.@(source|(timers|producers)(\.[^.]+)?)$/; // inside a topic
+const RESERVED = /\.@(source|removed|(timers|producers)(\.[^.]+)?)$/; // inside a topic
+
+/** Options that say what kind of key to create. */
+const OF_NEW_KEY = ['ttl', 'owned', 'sequential'];
 
 const OF_MKDIR = [...OF_NEW_KEY, 'parents', 'previous', 'takeOver', 'keepTtl', 'convert'];
 
@@ -264,7 +266,9 @@ export function mkdir(path, options = {}) {
   const at = text(path);
   const temporary = ttl !== undefined || owned || options.takeOver;
   if (temporary && options.keepTtl && !sequential) {
-    warnOnce('IGNORED_OPTION', 'mkdir ignores the option "keepTtl", and renews the directory');
+    throw new TypeError(
+      'mkdir renews a temporary directory, so it cannot keep its ttl; leave "keepTtl" out',
+    );
   }
   return {
     number: temporary ? protocol.MKDIR_TEMP : protocol.MKDIR,
@@ -293,7 +297,20 @@ export function remove(path, options = {}) {
   };
 }
 
-/** @param {Path} path @param {Range} range @param {Options} options */
+/** An end that is missing by mistake would remove more than was meant. @param {Range | 'all'} range */
+function endsOfRemoval(range) {
+  if (range === 'all') return ends({});
+  checkObject(range, 'a range', "{ from, to }, { prefix } or 'all'");
+  const given = Object.values(range);
+  if (!given.length || given.some((end) => (end ?? '').length === 0)) {
+    throw new TypeError(
+      "a bound of the range is missing or empty; leave an open end out, or pass 'all' to remove all keys",
+    );
+  }
+  return ends(range);
+}
+
+/** @param {Path} path @param {Range | 'all'} range @param {Options} options */
 export function removeRange(path, range, options = {}) {
   checkSurplus(arguments, 2);
   const at = text(path);
@@ -302,16 +319,7 @@ export function removeRange(path, range, options = {}) {
       'removeRange does not take "recursive": it removes only keys, and leaves directories',
     );
   }
-  const bounds = ends(range);
-  for (const [name, end] of Object.entries(range)) {
-    // An end that is undefined by mistake would remove more than was meant.
-    if ((end ?? undefined) === undefined && !('prefix' in range)) {
-      warnOnce(
-        'UNDEFINED_RANGE',
-        `"${name}" of a range is ${end}, so removeRange takes that end as open; leave it out if you mean that`,
-      );
-    }
-  }
+  const bounds = endsOfRemoval(range);
   const how = flags('removeRange', options);
   return writing(protocol.RANGE_REMOVE, [at, ...bounds, how], (body, code, index, encoding) => ({
     index,
@@ -391,8 +399,7 @@ const besideExpectations = [
 ];
 
 /**
- * The conditions of compareAndSet, as names and operands. An object that has nothing but conditions gives all of them.
- * The result of an earlier call gives only its first.
+ * The conditions of compareAndSet, as names and operands.
  * @param {any} expected @returns {[string, any][]}
  */
 function conditionsOf(expected) {
@@ -405,32 +412,28 @@ function conditionsOf(expected) {
       `the condition of compareAndSet must be ${form}, not { ${Object.keys(expected).join(', ')} }`,
     );
   }
-  const [first, ...more] = present;
   const others = Object.keys(expected).filter((name) => !present.includes(name));
-  const names = others.length
-    ? [first]
-    : [first, ...more.filter((name) => (expected[name] ?? null) !== null)];
-  if (names.length < present.length || others.some((name) => !besideExpectations.includes(name))) {
-    warnOnce(
-      'DOUBTFUL_CONDITION',
-      `compareAndSet compares only ${names.join(' and ')}, and ignores the other members of its condition`,
+  if (
+    others.length &&
+    (present.length > 1 || others.some((name) => !besideExpectations.includes(name)))
+  ) {
+    throw new TypeError(
+      `compareAndSet cannot compare "${others[0]}"; pass only what must match, such as { value, version }`,
     );
   }
-  if (first === 'value' && !more.length && expected.value === undefined) {
-    warnOnce(
-      'DOUBTFUL_CONDITION',
-      'compareAndSet takes "value: undefined" to mean that the key is missing',
+  if (present.some((name) => expected[name] === undefined)) {
+    throw new TypeError(
+      'a condition of compareAndSet is undefined; leave it out, or pass null to require a missing key',
     );
-    return [['value', null]];
   }
-  return names.map((name) => [
+  if (present.length > 1 && expected.value === null) {
+    throw new TypeError('a condition of compareAndSet is null; leave it out');
+  }
+  return present.map((name) => [
     name,
     name === 'value' && expected.value === null ? null : operandOf(name, expected[name]),
   ]);
 }
-
-/** To a node, a version or index of 0 means that the key is missing. @param {[string, any]} condition */
-const expectsAbsence = ([name, operand]) => (name === 'value' ? operand === null : !operand);
 
 /** An operand that is missing must not travel as nil, which means "not there". @param {string} name @param {unknown} operand */
 function operandOf(name, operand) {
@@ -446,11 +449,8 @@ export function compareAndSet(path, expected, bytes, options = {}) {
   const asked = conditionsOf(expected);
   const isRemoval = bytes === null;
   options ??= {};
-  if (isRemoval || (options.keepTtl && !options.convert && !expectsAbsence(asked[0]))) {
+  if (isRemoval) {
     // No key can be created, and none gets a new lifetime.
-    if (!isRemoval && (options.ttl || options.owned)) {
-      warnOnce('IGNORED_OPTION', 'compareAndSet ignores "ttl" and "owned" beside "keepTtl"');
-    }
     options = Object.fromEntries(
       Object.entries(options).filter(([name]) => !OF_NEW_KEY.includes(name)),
     );
@@ -588,10 +588,8 @@ function holds(condition) {
   }
   const { path, range, ...asked } = condition;
   if (range === undefined && 'range' in condition) {
-    warnOnce(
-      'UNDEFINED_RANGE',
-      'a condition has "range: undefined", so it checks the key at its path and none of its children; ' +
-        'write "range: {}" to check all children, or leave "range" out',
+    throw new TypeError(
+      'a condition has "range: undefined"; write "range: {}" to check all children, or leave "range" out',
     );
   }
   const [[name, operand] = ['', undefined], ...more] = Object.entries(asked);
@@ -606,6 +604,9 @@ function holds(condition) {
     if (typeof operand !== 'boolean') {
       throw new TypeError(`"exists" in a condition must be true or false, not ${operand}`);
     }
+    if (operand && !text(path)) {
+      throw new TypeError('the path of a condition is empty, so it always exists; leave it out');
+    }
     return [operand ? 0 : 1, text(path)];
   }
   if (!Object.hasOwn(conditions, name)) throw new TypeError(`unknown condition "${name}"`);
@@ -616,9 +617,7 @@ function holds(condition) {
 function checkBranches(branches) {
   checkObject(branches, 'a transaction', '{ if, then, else }');
   know(branches, ['if', 'then', 'else']);
-  if ('if' in branches && branches.if === undefined) {
-    warnOnce('DOUBTFUL_CONDITION', 'a transaction has "if: undefined", so it has no conditions');
-  } else if ('if' in branches && !Array.isArray(branches.if)) {
+  if ('if' in branches && !Array.isArray(branches.if)) {
     throw new TypeError(
       `"if" must be a list of conditions, not ${branches.if}; leave it out for none`,
     );
@@ -645,10 +644,7 @@ export function transaction(branches, options = {}) {
   options = unlessIndex(options);
   checkBranches(branches);
   if (options.parents !== undefined && !options.parents) {
-    warnOnce(
-      'IGNORED_OPTION',
-      'transaction ignores the option "parents"; set it on the operations',
-    );
+    throw new TypeError('a transaction does not take "parents"; set it on the operations');
   }
   const { if: questions = [], then = [], else: otherwise = [] } = branches;
   const all = [...then, ...otherwise];
@@ -695,10 +691,12 @@ export function list(path, options = {}, after = undefined) {
   const range = options.range ?? undefined;
   const past = options.at || undefined;
   const limit = options.limit === Infinity ? undefined : options.limit;
-  if (meta && !values) warnOnce('IGNORED_OPTION', 'list ignores "values: false" beside "meta"');
-  // In contrast, getAt with 0 reads the state before the first write.
+  if (meta && !values) {
+    throw new TypeError('"meta" brings the values too; leave "values: false" out');
+  }
+  // A node would read the current state.
   if (!past && isWhole(options.at)) {
-    warnOnce('IGNORED_OPTION', 'list and count take "at: 0" to mean the current state');
+    throw new TypeError('option "at" must be 1 or more; leave it out to read the current state');
   }
   const at = text(path);
   let what = values ? 0 : protocol.KEYS_ONLY;

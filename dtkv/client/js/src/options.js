@@ -1,8 +1,7 @@
-// Checks what callers pass as options. An option is honoured or a TypeError, apart from those in doubtful.js.
+// Checks what callers pass as options. An option is honoured or a TypeError.
 
 import { Buffer } from 'node:buffer';
 import { inspect } from 'node:util';
-import { mayIgnore, warnOnce } from './doubtful.js';
 import { joinPath } from './names.js';
 
 /** @typedef {[what: string, fits: (value: any) => boolean]} Kind */
@@ -116,15 +115,16 @@ const KINDS = new Map(
 const OF_REQUEST = ['timeout', 'signal', 'encoding', 'guard', 'stale', 'minIndex'];
 
 /** Options that contradict each other. */
-const CONFLICTS = [['keepTtl', 'takeOver']];
-
-/** Options of which the first overrides the second. */
-const OVERRIDES = [
+const CONFLICTS = [
+  ['keepTtl', 'takeOver'],
+  ['keepTtl', 'convert'],
   ['permits', 'shared'],
   ['initial', 'after'],
   ['keyFile', 'key'],
-  ['convert', 'keepTtl'],
 ];
+
+/** Options that make a write depend on the identity of its topic or queue. */
+const IDS = ['topicId', 'queueId'];
 
 /** Options for which null means the same as undefined. */
 const NULLABLE = ['range', 'at', 'limit', 'value', 'permits', 'group', 'timeout'];
@@ -176,26 +176,23 @@ export function checkOptions(call, options, names) {
     if (options[name] === null && isNullable(name)) continue;
     count++;
     checkValue(name, options[name]);
+    if (options[name] === undefined && IDS.includes(name) && call !== 'read') {
+      throw new TypeError(`option "${name}" is undefined; leave it out to do without that check`);
+    }
     if (names.includes(name)) continue;
     const asksNothing = options[name] === undefined || (SWITCHES.includes(name) && !options[name]);
     if (asksNothing && name !== 'guard') continue;
-    if (mayIgnore(call, name)) {
-      warnOnce('IGNORED_OPTION', `${call} ignores the option "${name}"`);
-      continue;
-    }
     const hint =
       OF_REQUEST.includes(name) && !names.includes('signal')
         ? '; in a transaction, pass this option to store.transaction'
-        : '';
+        : '; leave it out';
     throw new TypeError(`unknown option "${name}" for ${call}${hint}`);
   }
   const conflict = count > 1 && CONFLICTS.find((pair) => pair.every(asks));
   if (conflict) {
-    throw new TypeError(`options "${conflict[0]}" and "${conflict[1]}" contradict each other`);
-  }
-  const both = count > 1 && OVERRIDES.find((pair) => pair.every(asks));
-  if (both) {
-    warnOnce('IGNORED_OPTION', `${call} ignores the option "${both[1]}" beside "${both[0]}"`);
+    throw new TypeError(
+      `options "${conflict[0]}" and "${conflict[1]}" contradict each other; give only one`,
+    );
   }
 }
 
@@ -306,17 +303,12 @@ export function guardsOf(options) {
 }
 
 /**
- * The locks that guard a request, from the values of all its options `guard`. One that is undefined stands for none,
- * unless it may be the result of a tryLock that has failed.
- * @param {any[]} given @param {boolean} hasMissedLock
+ * The locks that guard a request, from the values of all its options `guard`.
+ * @param {any[]} given
  */
-export function guardsAmong(given, hasMissedLock) {
+export function guardsAmong(given) {
   /** @type {Map<string, { path: string, token: number }>} */ const guards = new Map();
   for (const guard of given) {
-    if ((guard ?? undefined) === undefined && !hasMissedLock) {
-      warnOnce('UNDEFINED_GUARD', 'the option "guard" is undefined, so the write has no guard');
-      continue;
-    }
     for (const each of guardsOf({ guard })) guards.set(`${each.token} ${each.path}`, each);
   }
   return [...guards.values()];

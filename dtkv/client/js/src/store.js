@@ -1,6 +1,5 @@
 // What users call. Most of it is an operation, sent and read.
 
-import { Buffer } from 'node:buffer';
 import { EventEmitter } from 'node:events';
 import { Changes } from './changes.js';
 import { Client } from './client.js';
@@ -32,6 +31,7 @@ import { Publisher } from './publisher.js';
 import * as queues from './queues.js';
 import { Reader } from './reader.js';
 import { BEFORE_MOVE } from './reasons.js';
+import { Starts } from './starts.js';
 import * as timers from './timers.js';
 import * as topics from './topics.js';
 import { markSecret, putTyped } from './typed.js';
@@ -47,6 +47,13 @@ function unlessEmpty(error) {
   if (![codes.NOT_FOUND, codes.PARENT_NOT_DIR].includes(error?.number)) throw error;
 }
 
+/**
+ * A page of a listing, with the index and the moment of its first page.
+ * @typedef {{ items: any[], listed: any[], count: number, next: Uint8Array | null, index: number, moment?: Uint8Array }} Page
+ */
+
+const CHANGED =
+  'the store has changed during the listing; list again, and upgrade nodes before 0.7.0';
 const COUNT_ATTEMPTS = 5;
 const DESCRIBE_MS = 2000; // a listing waits so long for a mounted group, and half as long after each failure
 const SEMAPHORE = 2;
@@ -64,9 +71,6 @@ function* unlessAborted(items, signal) {
     yield item;
   }
 }
-
-/** Whether a name is `top` or below it. @param {string} name @param {string} top */
-const within = (name, top) => name === top || name.startsWith(`${top}.`);
 
 /**
  * The methods that run one operation. A row gets the operation's own options, and the arguments before the options.
@@ -143,7 +147,7 @@ export class Store extends WithMethods {
   #timeout;
   #ttl;
   #keepTtl;
-  #hasMissedLock = false; // A tryLock has returned undefined.
+  /** @type {Starts} */ #starts;
   /** @type {import('./publisher.js').Publishers} */
   #publishers = { unsettled: new Set(), closing: false };
   /** @type {import('./take.js').Workplace} */
@@ -173,6 +177,7 @@ export class Store extends WithMethods {
     this.#ttl = ttl;
     const lost = () => setImmediate(() => this.emit('lost'));
     this.#client = new Client(addresses, { keys, group, ttl, lost });
+    this.#starts = new Starts(this.#client);
     this.#keepTtl = new KeepTtl(this.#client);
     const run = this.#run.bind(this);
     const renewer = new Renewer(this.#client, { addresses, group, ttl }, keys);
@@ -224,7 +229,7 @@ export class Store extends WithMethods {
     const { number, body, paths, group, write, plain, also, read, jobs } = operation;
     const guarding =
       'guard' in options ? [options.guard, ...(operation.guards ?? [])] : operation.guards;
-    const guards = guarding?.length ? guardsAmong(guarding, this.#hasMissedLock) : [];
+    const guards = guarding?.length ? guardsAmong(guarding) : [];
     const { signal, timeout = this.#timeout, encoding = this.#encoding } = options;
     const request = {
       operation: number,
@@ -247,6 +252,7 @@ export class Store extends WithMethods {
       request.options = new Map([[SESSIONS_HERE, true]]);
     }
     try {
+      if (write && this.#starts.size) await this.#starts.wait(paths, timeout, signal);
       const reply = await this.#client.request(request, signal);
       const { code, index } = reply;
       if (code !== codes.SUCCESS && code !== codes.SUCCESS_OVERWRITE && code !== also) {
@@ -296,27 +302,45 @@ export class Store extends WithMethods {
     return this.#run((own) => ack(jobs, own), arguments, 1);
   }
 
-  /** One page of a listing, with its index. @param {Path} path @param {ListOptions & { mounts?: boolean }} options @param {Uint8Array} [after] */
-  #page(path, options, after) {
+  /**
+   * One page of a listing. It shows the moment of the page before, if there is one.
+   * @param {Path} path @param {ListOptions & { mounts?: boolean, count?: boolean }} options @param {Page} [before]
+   * @param {boolean} across whether it includes the mounted subtrees. It is undefined if the node cannot give that.
+   * @returns {Promise<Page>}
+   */
+  #page(path, options, before, across = false) {
     const make = (/** @type {any} */ own) => {
-      const { read, ...operation } = op.list(path, { ...own, types: undefined }, after);
-      /** @type {Operation<{ items: any[], next: Uint8Array | null, index: number, listed: any[] }>['read']} */
-      const withIndex = (body, code, index, encoding) => ({
-        ...read(body, code, index, encoding),
-        index,
-        listed: body[0],
-      });
-      return { ...operation, read: withIndex };
+      const isRanged = own.range !== undefined || own.reverse || own.at !== undefined;
+      const at = isRanged ? (own.at ?? before?.index) : undefined;
+      const { read, body, ...operation } = op.list(
+        path,
+        { ...own, at, types: undefined },
+        before?.next ?? undefined,
+      );
+      const hasMoment = !isRanged && !own.mounts && !own.count;
+      /** @type {unknown[]} */ const fields = body;
+      if (hasMoment) fields.push(across || null, before?.moment ?? 0);
+      else if (across) fields.push(true);
+      /** @type {Operation<any>['read']} */
+      const withMoment = (reply, code, index, encoding) => {
+        if (across && reply.length < 5) return undefined;
+        if (hasMoment && before && !before.moment && index !== before.index) {
+          throw new DongtingError(codes.COMPACTED, CHANGED);
+        }
+        const [moment, first] = [before?.moment ?? reply[5], before?.index ?? index];
+        return { ...read(reply, code, index, encoding), index: first, moment, listed: reply[0] };
+      };
+      return { ...operation, body, read: withMoment };
     };
     return this.#run(make, [options], 0);
   }
 
   /**
    * The same, with each mount point described by the directory or topic that it leads to.
-   * @param {Path} path @param {ListOptions} options @param {{ ms: number }} patience @param {Uint8Array} [after]
+   * @param {Path} path @param {ListOptions} options @param {{ ms: number }} patience @param {Page} [before]
    */
-  async #describedPage(path, options, patience, after) {
-    const page = await this.#page(path, options, after);
+  async #describedPage(path, options, patience, before) {
+    const page = await this.#page(path, options, before);
     if (options.at) return page;
     const { signal, stale, timeout = this.#timeout } = elsewhere(options);
     for (const [place, [, node]] of page.listed.entries()) {
@@ -341,40 +365,27 @@ export class Store extends WithMethods {
   /** @param {Path} path @param {ListOptions} options */
   async *#children(path, options) {
     const patience = { ms: DESCRIBE_MS };
-    for (let /** @type {Uint8Array | null | undefined} */ after; after !== null;) {
-      const page = await this.#describedPage(path, options, patience, after);
+    for (let page; page?.next !== null;) {
+      page = await this.#describedPage(path, options, patience, page);
       yield* unlessAborted(page.items, options.signal);
-      after = page.next;
     }
   }
 
-  /**
-   * Add the names of the mount points below a path to a set; returns the index of their first page.
-   * @param {Path} path @param {ListOptions} options @param {Set<string>} mounts
-   */
+  /** Add the names of the mount points below a path to a set. @param {Path} path @param {ListOptions} options @param {Set<string>} mounts */
   async #mounts(path, options, mounts) {
-    for (let after, index; ;) {
-      const page = await this.#page(path, { ...options, limit: undefined, mounts: true }, after);
-      index ??= page.index;
+    for (let page; page?.next !== null;) {
+      page = await this.#page(path, { ...options, limit: undefined, mounts: true }, page);
       for (const { name } of page.items) mounts.add(name);
-      if (page.next === null) return index;
-      after = page.next;
     }
   }
 
   /**
-   * A page or a count that includes the mounted subtrees, at one moment. It is undefined if the node cannot give that.
-   * @param {Path} path @param {ListOptions & { count?: boolean }} options @param {Uint8Array} [after]
+   * A page or a count that includes the mounted subtrees. It is undefined if the node cannot give that.
+   * @param {Path} path @param {ListOptions & { count?: boolean }} options @param {Page} [before]
    */
-  async #acrossGroups(path, options, after) {
-    const make = (/** @type {any} */ own) => {
-      const { read, ...operation } = op.list(path, { ...own, types: undefined }, after);
-      /** @type {Operation<ReturnType<typeof read> | undefined>['read']} */
-      const ifJoined = (body, ...rest) => (body.length < 5 ? undefined : read(body, ...rest));
-      return { ...operation, body: [...operation.body, true], read: ifJoined };
-    };
+  async #acrossGroups(path, options, before) {
     try {
-      return await this.#run(make, [options], 0);
+      return await this.#page(path, options, before, true);
     } catch (/** @type {any} */ error) {
       if (![codes.CLIENT_REQ_ERROR, codes.MOUNT_POINT].includes(error?.number)) throw error;
     }
@@ -382,60 +393,36 @@ export class Store extends WithMethods {
 
   /** The items of a subtree. @param {Path} path @param {ListOptions} options */
   async *#descendants(path, options) {
-    for (let /** @type {Uint8Array | null | undefined} */ after; after !== null;) {
-      const page = await this.#acrossGroups(path, options, after);
-      if (!page) return yield* this.#subtree(path, options, toText(after ?? ''));
+    for (let /** @type {Page | undefined} */ before; before?.next !== null;) {
+      const page = await this.#acrossGroups(path, options, before);
+      if (!page && before) throw new DongtingError(codes.COMPACTED, CHANGED);
+      if (!page) return yield* this.#subtree(path, options);
       yield* unlessAborted(page.items, options.signal);
-      after = page.next;
+      before = page;
     }
   }
 
   /**
-   * The same, but each group is asked by itself.
-   *
-   * A subtree may change groups between two pages. If it leaves, the next page skips its remaining keys, so the mount
-   * points are read again. If it comes back, the next page repeats its keys, which are dropped.
-   * @param {Path} path @param {ListOptions} options @param {string} [start] the name after which it begins
-   * @param {string} entered the name of the last mount point whose subtree has been listed
-   * @returns {AsyncGenerator<any>}
+   * The same, but each group is asked by itself. A page fails if a subtree has changed groups since its moment.
+   * @param {Path} path @param {ListOptions} options @returns {AsyncGenerator<any>}
    */
-  async *#subtree(path, options, start = '', entered = '') {
+  async *#subtree(path, options) {
     /** @type {Set<string>} */ const mounts = new Set(); // one that has gone does no harm
-    const listed = (/** @type {string} */ name) => entered && within(name, entered);
     const patience = { ms: DESCRIBE_MS };
-    let index = await this.#mounts(path, options, mounts);
-    /** @type {Uint8Array | null | undefined} */ let after = start ? Buffer.from(start) : undefined;
-    while (after !== null) {
-      const page = await this.#describedPage(path, options, patience, after);
-      if (page.index !== index) index = await this.#mounts(path, options, mounts);
-      const last = toText(after ?? '');
-      const [departed] = [...mounts].filter((name) => within(last, name) && !listed(name)).sort();
-      if (departed) {
-        const rest = (/** @type {string} */ name) =>
-          within(name, departed) ? name.slice(departed.length + 1) : '';
-        yield* this.#mounted(path, departed, options, rest(last), rest(entered));
-        entered = departed;
-      }
+    await this.#mounts(path, options, mounts);
+    for (let page, entered; page?.next !== null;) {
+      const isFirst = !page;
+      page = await this.#describedPage(path, options, patience, page);
+      if (isFirst) await this.#mounts(path, options, mounts);
       for (const item of unlessAborted(page.items, options.signal)) {
-        if (listed(item.name)) continue;
+        if (entered && item.name.startsWith(entered)) continue;
         yield item;
         if (!mounts.has(item.name)) continue;
-        yield* this.#mounted(path, item.name, options);
-        entered = item.name;
+        entered = `${item.name}.`;
+        for await (const below of this.#subtree(item.path, elsewhere(options))) {
+          yield { ...below, name: `${item.name}.${below.name}` };
+        }
       }
-      after = page.next;
-    }
-  }
-
-  /**
-   * The items behind a mount point, named from `path`.
-   * @param {Path} path @param {string} name @param {ListOptions} options @param {string} [start] @param {string} [entered]
-   */
-  async *#mounted(path, name, options, start, entered) {
-    const mount = [op.text(path), name].filter(Boolean).join('.');
-    const there = elsewhere(options);
-    for await (const item of this.#subtree(mount, there, start, entered)) {
-      yield { ...item, name: `${name}.${item.name}` };
     }
   }
 
@@ -582,7 +569,8 @@ export class Store extends WithMethods {
     const options = optionsAt(arguments, 1);
     checkOptions('read', options, [...READING, 'timeout', 'encoding', 'signal']);
     const { timeout = this.#timeout, encoding = this.#encoding } = options;
-    return new Reader(this.#client, op.text(path), { ...options, timeout, encoding });
+    const reader = new Reader(this.#client, op.text(path), { ...options, timeout, encoding });
+    return this.#starts.add(reader, op.text(path), options.start === 'end');
   }
 
   /** @type {Interface<any>['publisher']} */
@@ -779,7 +767,9 @@ export class Store extends WithMethods {
   #watch(call, path, options) {
     checkOptions(call, options, [...WATCHING, 'encoding', 'signal']);
     const { encoding = this.#encoding } = options;
-    return new Changes(this.#client, op.text(path), { ...options, encoding }, call !== 'watch');
+    const at = op.text(path);
+    const watch = new Changes(this.#client, at, { ...options, encoding }, call !== 'watch');
+    return this.#starts.add(watch, at, !options.initial && options.after === undefined);
   }
 
   /** @param {Path} path @param {boolean} wait @param {LockOptions} options */
@@ -808,9 +798,7 @@ export class Store extends WithMethods {
   /** @type {Interface<any>['tryLock']} */
   async tryLock(path) {
     const options = optionsAt(arguments, 1);
-    const lock = await this.#lock(path, false, options);
-    this.#hasMissedLock ||= !lock;
-    return lock;
+    return this.#lock(path, false, options);
   }
 
   /** @type {Interface<any>['lead']} */

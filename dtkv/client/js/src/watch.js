@@ -7,7 +7,7 @@
 // taken back with `missed`, because the next state would not say what has gone meanwhile.
 
 import { quietParts } from './past.js';
-import { parseCursor } from './watch_cursor.js';
+import { parseCursor, splitCluster } from './watch_cursor.js';
 import { Merge } from './watch_merge.js';
 import { Stream } from './watch_stream.js';
 
@@ -24,7 +24,7 @@ const IN_DOUBT = 'a transaction is in doubt, because the group that decides it d
 /**
  * upTo: with it, everything up to this index was told. before: the position before its run of writes.
  * @typedef {{ type: 'put' | 'remove' | 'current' | 'missed', path: string, index: number, upTo?: number,
- *   before?: Position, initial: boolean, node?: any, previous?: any, cause?: Cause }} Event
+ *   before?: Position, cluster?: string, initial: boolean, node?: any, previous?: any, cause?: Cause }} Event
  * @typedef {'history' | 'moved' | 'future' | 'interrupted'} Cause
  */
 
@@ -45,6 +45,7 @@ export class Watch {
   /** @type {number | undefined} */ #reached; // everything up to here has come
   // A single index says nothing about mounted subtrees. They are looked at if the node refuses it.
   /** @type {Part | undefined} */ #bare;
+  #cluster; // to which its position belongs; empty until that is known
   #at = 0; // of the events
   /** @type {Event[]} */ #events = [];
   /** @type {Event[]} */ #held = []; // the beginning of a state
@@ -66,7 +67,9 @@ export class Watch {
     { depth = 2, bounds = [], initial = false, after, filters = 0, moves = false },
     wake,
   ) {
-    const parts = after === undefined || initial ? undefined : parseCursor(path, String(after));
+    const [cursor, cluster] = splitCluster(String(after));
+    const parts = after === undefined ? undefined : parseCursor(path, cursor);
+    this.#cluster = cluster;
     if (moves && parts && parts.size > 1) {
       throw new TypeError('a watch with "moves" cannot resume from a cursor of several groups');
     }
@@ -91,7 +94,9 @@ export class Watch {
   /** The position after the events that have been taken, in all groups. */
   get cursor() {
     const next = this.peek();
-    return (next ? next.before?.before(next.index) : this.merge.position())?.text();
+    const text = (next ? next.before?.before(next.index) : this.merge.position())?.text();
+    const cluster = next ? next.cluster : this.#cluster;
+    return text && cluster ? `${text}@${cluster}` : text;
   }
 
   /** The path of a part that is out of touch or still loading. */
@@ -163,6 +168,14 @@ export class Watch {
     this.wake();
   }
 
+  /** A stream is about to ask a node of this cluster. False: all begin again, because it is another one. @param {string} cluster */
+  meet(cluster) {
+    const isOther = this.#cluster && cluster && cluster !== this.#cluster;
+    this.#cluster = cluster || this.#cluster;
+    if (isOther) this.miss('future');
+    return !isOther;
+  }
+
   /** A stream cannot continue, so all begin again. @param {Cause} cause */
   miss(cause) {
     const bare = this.#bare;
@@ -225,8 +238,12 @@ export class Watch {
   /** @param {Piece} piece @param {Position | undefined} before @param {number | undefined} upTo */
   #passOn({ kind, events, reached = 0 }, before, upTo) {
     let told = events;
-    if (before) for (const event of events) event.before = before;
-    else {
+    if (before) {
+      for (const event of events) {
+        event.before = before;
+        event.cluster = this.#cluster;
+      }
+    } else {
       for (const event of events) {
         this.#held.push(event);
         this.#stateBytes += weight(event);

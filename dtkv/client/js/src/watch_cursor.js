@@ -1,7 +1,8 @@
 // Where a watch is in each group, and that position as text. Pure.
 //
-// The text is a list like "1.812,2.40:db:cache". Each entry has a group, an index, and the paths of the parts that are
-// at that index, relative to the watched path. The first entry also stands for the watched path itself.
+// The text is a list like "1.812,2.40:db:cache@3fa9". Each entry has a group, an index, and the paths of the parts that
+// are at that index, relative to the watched path. The first entry also stands for the watched path itself. The end is
+// the cluster's id in hexadecimal, which plain indexes and cursors of 0.6.0 lack.
 
 import { Buffer } from 'node:buffer';
 import { toBytes, toText } from './wire.js';
@@ -74,6 +75,12 @@ export class Position {
     }
     return [...entries].map(([head, names]) => head + names).join(',');
   }
+}
+
+/** A cursor without its cluster, and that cluster or ''. @param {string} cursor */
+export function splitCluster(cursor) {
+  const [, rest = cursor, cluster = ''] = /^(.*)@([0-9a-f]{1,16})$/.exec(cursor) ?? [];
+  return [rest, cluster];
 }
 
 /** The parts of a cursor, which may also be a plain index. @param {string} top @param {string} cursor */

@@ -154,6 +154,7 @@ export class Stream {
       this.#later();
       return;
     }
+    if (!this.#watch.meet(link.cluster)) return;
     // Not looked up each time: other calls may have learned of a move before this group has sent all its changes.
     if (!this.#group) {
       this.#group = this.core.locate([this.path]);

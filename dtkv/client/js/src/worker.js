@@ -20,10 +20,9 @@ import { TIMED_OUT, warn } from './take.js';
 
 /** What the workers of one call of `run` share. @typedef {{ handler: (job: any) => unknown, late: AbortSignal, signalled: boolean, running: number, options: RunOptions }} Shift */
 
-const RELEASE_MS = 3000; // without a grace period, an outage delays a signal no longer
+const GRACE_MS = 25000; // Kubernetes kills a process 30 s after SIGTERM
+const RELEASE_MS = 3000; // in a loop, an outage delays a signal no longer
 const SIGNAL_MS = 1000; // a signal to a whole service may reach the worker so much later than its child
-const UNANSWERED =
-  'the worker stops without an answer from the cluster, so any jobs that it holds may lose an attempt';
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** Its job would be acknowledged although no code has run. @param {any} value a handler or its result */
@@ -110,7 +109,6 @@ export class Worker extends ClosingIterator {
     }
     const shift = { handler, late: late.signal, signalled: false, running: 0, options };
     /** @type {NodeJS.Timeout | undefined} */ let timer;
-    /** @type {NodeJS.Timeout | undefined} */ let limit;
     const beginGrace = (/** @type {number | undefined} */ delay) => {
       if (delay !== undefined) timer ??= setTimeout(() => late.abort(), Number(delay));
     };
@@ -120,15 +118,11 @@ export class Worker extends ClosingIterator {
     };
     const forgetStop = onAbort(this.#stopped.signal, () => stop(grace));
     const forgetSignal = onAbort(this.#options.signal, () => beginGrace(grace));
-    const leaveUnanswered = () => {
-      warn(this.#place.client, paths[0], UNANSWERED);
-      void turn().then(leave);
-    };
     const leave = this.#onShutdown({
       notice: () => (shift.signalled = true),
       stop: () => {
-        stop(grace ?? 0);
-        if (grace === undefined) limit ??= setTimeout(leaveUnanswered, RELEASE_MS);
+        for (const worker of [this, ...this.#helpers]) worker.#late = late.signal;
+        stop(grace ?? GRACE_MS);
       },
       giveUp: () => late.abort(),
       isIdle: () => shift.running === 0,
@@ -141,7 +135,6 @@ export class Worker extends ClosingIterator {
     const results = await Promise.allSettled([this, ...this.#helpers].map(serve));
     late.abort();
     clearTimeout(timer);
-    clearTimeout(limit);
     forgetStop();
     forgetSignal();
     if (shift.signalled) await turn(); // warnings are printed before the signal ends the process
@@ -230,12 +223,7 @@ export class Worker extends ClosingIterator {
         await handled;
         continue;
       }
-      if (shift.late.aborted && !Job.hasSucceeded(job)) {
-        Job.interrupt(job);
-        if (shift.options.grace === undefined) {
-          this.#warn(take, `a signal interrupts job ${job.offset}; pass grace to let it finish`);
-        }
-      }
+      if (shift.late.aborted && !Job.hasSucceeded(job)) Job.interrupt(job);
       void take.failUnsettled(TIMED_OUT);
       void take.end();
     }

@@ -66,7 +66,7 @@ test('what nobody would hear is an error at once', async () => {
       () => untyped.removeRange('a', { prefix: 'b', to: 'c' }),
       /either "prefix" or "from" and "to"/,
     ],
-    [() => untyped.removeRange('a', { prefix: undefined }), /a path must be text or bytes/],
+    [() => untyped.removeRange('a', { prefix: undefined }), /missing or empty/],
     [() => untyped.removeRange('a', 'b'), /a range must be/],
     [() => untyped.removeRange('a', null), /a range must be/],
   ])) {

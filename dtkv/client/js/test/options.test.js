@@ -1,9 +1,7 @@
-// A condition or an option is honoured, throws, or gives a warning. The store here has no node: a call that got through would time out.
+// A condition or an option is honoured or throws. The store here has no node: a call that got through would time out.
 
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
-import { once } from 'node:events';
-import process from 'node:process';
 import { after, test } from 'node:test';
 import { connect, op as typed } from '../src/index.js';
 import { Job } from '../src/job.js';
@@ -69,7 +67,7 @@ const calls = {
   mkdir: ['k'],
   remove: ['k'],
   removeMany: [['k']],
-  removeRange: ['k', {}],
+  removeRange: ['k', 'all'],
   move: ['k', 'l'],
   compareAndSet: ['k', null, 'v'],
   increment: ['k', 1],
@@ -216,11 +214,12 @@ test('null stands for an absent option where it did in 0.2.0', async () => {
   assert.deepEqual(op.increment('k', 1, null).body, op.increment('k').body);
 });
 
-test('a condition whose range is undefined is about one key, with a warning', async () => {
-  const warned = once(process, 'warning');
-  const { body } = op.transaction({ if: [{ path: 'd', range: undefined, version: 1 }], then });
-  assert.deepEqual(body, op.transaction({ if: [{ path: 'd', version: 1 }], then }).body);
-  assert.equal((await warned)[0].code, 'DONGTING_UNDEFINED_RANGE');
+test('a removal refuses a bound that is missing or empty', () => {
+  for (const missing of [undefined, null, '', Buffer.alloc(0)]) {
+    for (const range of [{ from: missing }, { from: 'a', to: missing }, { prefix: missing }, {}]) {
+      assert.throws(() => op.removeRange('d', range), /pass 'all'/);
+    }
+  }
 });
 
 test('an operation may be the callback of map or Array.from', () => {
@@ -304,35 +303,29 @@ test('an option that the call cannot honour is refused', async () => {
   }
 });
 
-test('a doubtful call that 0.2.0 accepted goes ahead, and warns once', async () => {
-  /** @type {string[]} */ const said = [];
-  const listener = (/** @type {Error} */ warning) => said.push(warning.message);
-  process.on('warning', listener);
-  for (const [attempt, warning] of /** @type {[() => unknown, RegExp][]} */ ([
-    [() => call('move', { previous: true }), /move ignores the option "previous"/],
-    [() => call('get', { recursive: true }), /get ignores the option "recursive"/],
-    [() => call('count', { limit: 1 }), /count ignores the option "limit"/],
+test('a call that would drop a condition, a guard or an option is refused', async () => {
+  for (const [attempt, said] of /** @type {[() => unknown, RegExp][]} */ ([
+    [() => call('move', { previous: true }), /"previous" for move/],
+    [() => call('get', { recursive: true }), /"recursive" for get/],
+    [() => call('count', { limit: 1 }), /"limit" for count/],
     [() => call('list', { at: 0 }), /the current state/],
-    [() => call('put', { convert: true, keepTtl: true }), /"keepTtl" beside "convert"/],
+    [() => call('put', { convert: true, keepTtl: true }), /contradict/],
     [() => store.compareAndSet('k', { version: 1 }, 'v', { keepTtl: true, ttl: 5 }), /"ttl"/],
     [() => call('transaction', { parents: false }), /set it on the operations/],
-    [() => call('list', { meta: true, values: false }), /beside "meta"/],
-    [() => call('tryLock', { shared: true, permits: 2 }), /"shared" beside "permits"/],
-    [() => call('put', { guard: undefined }), /has no guard/],
-    [() => store.transaction({ if: undefined, then }), /has no conditions/],
+    [() => call('list', { meta: true, values: false }), /"values: false"/],
+    [() => call('tryLock', { shared: true, permits: 2 }), /contradict/],
+    [() => call('put', { guard: undefined }), /guard/],
+    [() => call('put', { guard: null }), /guard/],
+    [() => call('topicRemove', { topicId: undefined }), /"topicId" is undefined/],
+    [() => store.transaction({ if: undefined, then }), /a list of conditions/],
+    [() => store.transaction({ if: [{ path: 'd', range: undefined, version: 1 }], then }), /range/],
+    [() => store.transaction({ if: [{ path: '', exists: true }], then }), /is empty/],
     [() => store.transaction({ then: [op.put('k', 'v', { timeout: 5 })] }), /"timeout"/],
-    [() => store.removeRange('k', { from: 'a', to: undefined }), /"to" of a range/],
-    [() => store.compareAndSet('k', { value: undefined }, 'v'), /the key is missing/],
-    [() => store.compareAndSet('k', { index: 1, versoin: 1 }, 'v'), /compares only index/],
+    [() => store.compareAndSet('k', { value: undefined }, 'v'), /is undefined/],
+    [() => store.compareAndSet('k', { index: 1, versoin: 1 }, 'v'), /cannot compare "versoin"/],
   ])) {
-    said.length = 0;
-    await assert.rejects(async () => attempt(), { code: 'TIMEOUT' });
-    await assert.rejects(async () => attempt(), { code: 'TIMEOUT' });
-    await new Promise(setImmediate); // Node.js delivers a warning in a later tick than a call may time out.
-    assert.equal(said.length, 1, String(attempt));
-    assert.match(said[0], warning);
+    await assert.rejects(async () => attempt(), { name: 'TypeError', message: said });
   }
-  process.off('warning', listener);
 });
 
 test('an option that asks for nothing is accepted', async () => {

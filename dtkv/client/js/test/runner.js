@@ -31,6 +31,8 @@ async function errors(calls) {
 /** @param {Record<string, string>} ends @returns {Range} */
 const within = (ends) =>
   Object.fromEntries(Object.entries(ends).map(([end, name]) => [end, bytes(name)]));
+/** @param {Record<string, string>} ends */
+const removal = (ends) => (Object.keys(ends).length ? within(ends) : 'all');
 /** Of list and count. @param {{ range?: Record<string, string>, at?: string }} call */
 const which = ({ range, at }) => ({
   range: range && within(range),
@@ -48,7 +50,7 @@ const ofTopic = (call) => ({
   maxMessages: call.max_messages,
   untilConsumed: call.until_consumed,
   refuseWhenFull: call.refuse_when_full,
-  topicId: call.topic_id,
+  ...('topic_id' in call && { topicId: call.topic_id }),
 });
 
 /** @param {any} call */
@@ -112,7 +114,7 @@ const operations = {
   put: (path, value, session) =>
     op.put(bytes(path), bytes(value), { parents: false, session: id(session) }),
   remove: (path, absentOk) => op.remove(bytes(path), { absentOk }),
-  remove_range: (path, range) => op.removeRange(bytes(path), within(range)),
+  remove_range: (path, range) => op.removeRange(bytes(path), removal(range)),
   list: (path, range) => op.list(bytes(path), { range: within(range) }),
   transaction: (asked) => op.transaction(/** @type {any} */ (branches(asked))),
   increment: (path, by) => op.increment(bytes(path), BigInt(by)),
@@ -225,7 +227,7 @@ const calls = {
   },
   async remove_range({ path, range, absent_ok, options }, store) {
     return {
-      count: (await store.removeRange(path, within(range), { ...options, absentOk: absent_ok }))
+      count: (await store.removeRange(path, removal(range), { ...options, absentOk: absent_ok }))
         .count,
     };
   },
