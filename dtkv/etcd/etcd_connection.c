@@ -25,7 +25,8 @@ enum {
 static void s_watch (etcd_connection_t *self)
 {
     tcp_loop_change (self->service->loop, &self->source,
-                     (self->input_ended ? 0 : EPOLLIN) | (self->waits_for_room ? EPOLLOUT : 0));
+                     (self->input_ended ? 0 : EPOLLIN | EPOLLRDHUP) |
+                         (self->waits_for_room ? EPOLLOUT : 0));
 }
 
 static void s_wait_for_room (etcd_connection_t *self, bool waits)
@@ -163,10 +164,12 @@ static void s_take (etcd_connection_t *self, const uint8_t *data, size_t bytes)
         if (!s_begin (self)) {
             return;
         }
+        self->session->is_abandoned = self->is_abandoned;
         self->ends =
             !self->session->type->take (self->session, self->begun.data, self->begun.bytes);
         dt_buffer_deinit (&self->begun);
     } else if (!self->ends) {
+        self->session->is_abandoned = self->is_abandoned;
         self->ends = !self->session->type->take (self->session, data, bytes);
     }
     s_on_more (self);
@@ -217,6 +220,7 @@ static void s_on_ready (tcp_source_t *source, uint32_t events)
         return;
     }
     self->heard_ms = tcp_loop_now_ms (self->service->loop);
+    self->is_abandoned = events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR);
     ssize_t bytes = ETCD_GATEWAY_IN_BYTES;
     for (int round = 0; round < ROUNDS_MAX && bytes == ETCD_GATEWAY_IN_BYTES; round++) {
         bytes = read (self->source.fd, self->buffers->in, ETCD_GATEWAY_IN_BYTES);
@@ -254,7 +258,7 @@ etcd_connection_t *etcd_connection_new (etcd_service_t *service, etcd_buffers_t 
     self->buffers = buffers;
     self->tls = tls ? tcp_tls_link_new (tls) : NULL;
     self->heard_ms = tcp_loop_now_ms (service->loop);
-    if (tcp_loop_watch (service->loop, &self->source, EPOLLIN) != 0) {
+    if (tcp_loop_watch (service->loop, &self->source, EPOLLIN | EPOLLRDHUP) != 0) {
         tcp_tls_link_destroy (&self->tls);
         close (fd);
         free (self);

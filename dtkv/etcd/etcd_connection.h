@@ -27,6 +27,7 @@ typedef struct etcd_connection {
     dt_buffer_t unsent;      // what the socket did not take
     int64_t heard_ms;        // when the client last sent something, or connected
     bool input_ended;        // The client has closed its half, and waits for a last answer.
+    bool is_abandoned;       // As in etcd_session_t.
     bool pages_only;         // see etcd_link_t
     bool ends;               // once it has been written to
     bool flushes;            // its turn to write comes at the end of this one of the loop

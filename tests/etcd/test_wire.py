@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import json
 import os
+import signal
 import socket
 import sys
 import urllib.error
@@ -140,6 +141,18 @@ def test_requests_of_simple_and_old_clients_are_answered(workspace: Workspace) -
     check_equal(exchange(gateway, put.format("A: b\n"))[:12], "HTTP/1.1 400")
     answer = exchange(gateway, "GET /version HTTP/1.1\n\n" + put.format(""))
     check_equal(answer.count("HTTP/1.1"), 1, "answers")
+
+
+def test_an_abandoned_write_does_not_run(workspace: Workspace) -> None:
+    gateway = Gateway(workspace, workspace.node().endpoint)
+    gateway.start()
+    gateway.process.send_signal(signal.SIGSTOP)
+    with socket.create_connection(("127.0.0.1", gateway.port), lib.WAIT_S) as connection:
+        connection.sendall(b'POST /v3/kv/put HTTP/1.0\r\nContent-Length: 14\r\n\r\n{"key":"YQ=="}')
+        connection.shutdown(socket.SHUT_WR)
+        gateway.process.send_signal(signal.SIGCONT)
+        check(connection.recv(12) != b"HTTP/1.1 200", "the write is not acknowledged")
+    check("kvs" not in gateway.call("/v3/kv/range", {"key": "YQ=="}), "the key is missing")
 
 
 def refusal(gateway: Gateway, path: str, request: dict[str, Any]) -> str:

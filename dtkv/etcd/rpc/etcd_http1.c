@@ -144,6 +144,11 @@ static void s_fail (s_http1_t *self, int status)
     }
 }
 
+static bool s_is_given_up (const s_http1_t *self)
+{
+    return self->session.is_abandoned && !self->session.outlasts_input;
+}
+
 static void s_hear_end (s_http1_t *self)
 {
     self->state = STATE_DONE;
@@ -172,7 +177,7 @@ static void s_begin (s_http1_t *self, const etcd_http_head_t *head)
     self->closes =
         self->closes || (head->waits && self->call.ended) || self->left > UNREAD_BYTES_MAX;
     self->state = STATE_BODY;
-    if (!head->chunked && self->left == 0) {
+    if (!head->chunked && self->left == 0 && !s_is_given_up (self)) {
         s_hear_end (self);
     }
 }
@@ -316,6 +321,9 @@ static size_t s_read (s_http1_t *self, const uint8_t *data, size_t bytes)
 {
     if (self->state != STATE_BODY) {
         return self->state == STATE_HEAD ? s_read_head (self, data, bytes) : 0;
+    }
+    if (s_is_given_up (self)) {
+        return 0;
     }
     return self->left > 0 ? s_read_body (self, data, bytes) : s_read_line (self, data, bytes);
 }

@@ -432,7 +432,7 @@ static int s_on_close (nghttp2_session *frames, int32_t id, uint32_t error, void
 static bool s_take (etcd_session_t *session, const uint8_t *data, size_t bytes)
 {
     etcd_http2_t *self = s_cast (session);
-    return nghttp2_session_mem_recv (self->frames, data, bytes) >= 0;
+    return !self->session.is_abandoned && nghttp2_session_mem_recv (self->frames, data, bytes) >= 0;
 }
 
 // Once the last call is answered, the connection has no use any more: say so. False: it is of use, or

@@ -26,6 +26,9 @@ typedef struct {
 struct etcd_session {
     const etcd_session_type_t *type;
     bool outlasts_input; // The present request is answered even if the client has stopped sending.
+    // The client stopped sending before these bytes were read. It may have made a later write
+    // elsewhere, so none of them runs.
+    bool is_abandoned;
     etcd_link_t link;
     void (*on_more) (void *owner); // give has something, again and again until it is asked
     void *owner;
