@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 // One element of a list like `"17", W/"18", 19, *`.
@@ -47,6 +48,22 @@ static bool s_names (const char *list, const char *tag, bool weak)
         }
     }
     return false;
+}
+
+uint64_t console_condition_highest (const console_condition_t *self, uint64_t limit)
+{
+    uint64_t highest = 0;
+    s_element_t element;
+    for (const char *list = self->match ? self->match : ""; s_next (&list, &element);) {
+        const size_t quote = *element.text == '"';
+        const char *digits = element.text + quote;
+        const uint64_t index = strtoull (digits, NULL, 10);
+        if (!element.weak && strspn (digits, "0123456789") + 2 * quote == element.bytes &&
+            index <= limit && index > highest) {
+            highest = index;
+        }
+    }
+    return highest;
 }
 
 bool console_condition_is_list (const char *text)

@@ -1,6 +1,7 @@
 // console_condition - what If-Match and If-None-Match ask of a key [RFC 9110 13.1]. Pure.
 //
 // A key's entity tag is the index of its last change, in quotes. A request may leave the quotes out.
+// A directory's tag is the index at which it was read, so that it can cover what is below it.
 
 #ifndef CONSOLE_CONDITION_H
 #define CONSOLE_CONDITION_H
@@ -24,6 +25,9 @@ typedef enum {
 // `reads`: the request is GET or HEAD.
 console_verdict_t console_condition_judge (const console_condition_t *self, uint64_t index,
                                            bool reads);
+
+// The highest index among the strong tags of If-Match that is not above `limit`; or 0.
+uint64_t console_condition_highest (const console_condition_t *self, uint64_t limit);
 
 // Whether a header's text consists of entity tags and stars only, and has at least one.
 bool console_condition_is_list (const char *text);

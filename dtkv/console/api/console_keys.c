@@ -5,6 +5,7 @@
 
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_past.h"
+#include "dtkv/client/dt_client_txn.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_masks.h"
@@ -80,10 +81,14 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta, 
         s_lead_to_directory (self);
         return;
     }
-    if (!past || node.meta.modify_index != 0) { // A kept version has no metadata.
-        console_answer_tag (self, node.meta.modify_index);
+    const uint64_t tag =
+        console_is_directory (&node) && !past ? result->index : node.meta.modify_index;
+    if (!past || tag != 0) { // A kept version has no metadata.
+        console_answer_tag (self, tag);
     }
-    switch (console_condition_judge (&self->condition, node.meta.modify_index, true)) {
+    console_condition_t condition = self->condition;
+    condition.match = console_matched_index (self, &node, tag) ? NULL : condition.match;
+    switch (console_condition_judge (&condition, tag, true)) {
     case CONSOLE_SAME_AS_IS:
         console_answer_empty (self, 304);
         return;
@@ -171,6 +176,7 @@ typedef struct {
     uint64_t ttl_ms; // Of a put, or 0.
     document_choice_t choice;
     service_caller_t *caller; // Of a put.
+    bool *has_tried;          // Of a removal.
 } s_write_t;
 
 static void s_add (dt_txn_t *txn, dt_bytes_t path, const s_write_t *write)
@@ -212,6 +218,17 @@ static bool s_plan (console_call_t *self, const dt_node_t *node, const void *wan
     if (node->has_value && !console_is_directory (node) && self->directory &&
         write->what == S_REMOVE) {
         return console_fail (self, DT_PARENT_NOT_DIR, NULL);
+    }
+    const uint64_t known = console_matched_index (self, node, self->result->index);
+    if (known > 0 && (write->flags & DT_RECURSIVE)) {
+        if (*write->has_tried) { // Its conditions were false.
+            return console_fail (self, DT_CAS_MISMATCH, NULL);
+        }
+        *write->has_tried = true;
+        // The node makes this cover all that is below the directory (dtkv_tested.h).
+        dt_txn_compare_range (
+            txn, path, &(dt_range_t){.to_end = true},
+            &(dt_comparison_t){DT_TXN_MODIFY_INDEX, DT_TXN_LESS, .number = known + 1});
     }
     s_add (txn, path, write);
     return document_choice_plan (&write->choice, write->caller, path, txn) == 0;
@@ -367,8 +384,10 @@ void console_keys_post (console_call_t *self)
 
 void console_keys_delete (console_call_t *self)
 {
-    bool recursive;
+    bool recursive, has_tried = false;
     if (console_call_flag (self, "recursive", &recursive)) {
-        s_carry_out (self, &(s_write_t){.what = S_REMOVE, .flags = recursive ? DT_RECURSIVE : 0U});
+        s_carry_out (self, &(s_write_t){.what = S_REMOVE,
+                                        .flags = recursive ? DT_RECURSIVE : 0U,
+                                        .has_tried = &has_tried});
     }
 }

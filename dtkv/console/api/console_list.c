@@ -4,6 +4,7 @@
 // looked through without their values. With `find` and `values`, the values are searched too,
 // except secret ones: a hit would confirm a guess.
 
+#include <sodium.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
@@ -23,11 +24,16 @@ enum {
     PAGES_MAX = 8,              // of a megabyte each, when values are large and nobody wants them
 };
 
+// In `next`, this separates the last name from the listing's moment. No path has an empty name.
+#define MOMENT_MARK ".."
+
 typedef struct {
     uint64_t limit;
-    dt_buffer_t after; // name behind which the page begins
-    dt_bytes_t match;  // empty: everything does
-    bool finds;        // `match` is from the parameter find.
+    dt_buffer_t after;  // name behind which the page begins
+    dt_buffer_t moment; // That the first page has shown (client_list.h).
+    bool is_live;       // The console's page asks, which follows the changes by itself.
+    dt_bytes_t match;   // empty: everything does
+    bool finds;         // `match` is from the parameter find.
     console_search_t search;
     bool names, values, recursive, reveals;
 } s_query_t;
@@ -43,10 +49,16 @@ typedef struct {
     console_masks_t masks;
 } s_page_t;
 
+// Whether a search lists the values. Those that it fetched afterwards would be of another moment.
+static bool s_reads_values (const s_query_t *query)
+{
+    return query->values && (query->finds || !query->is_live);
+}
+
 // Whether only names are listed, and the nodes of those that match are fetched afterwards.
 static bool s_fetches_later (const s_query_t *query)
 {
-    return query->match.bytes > 0 && !query->names && !(query->finds && query->values);
+    return query->match.bytes > 0 && !query->names && !s_reads_values (query);
 }
 
 static bool s_matches (console_call_t *self, s_query_t *query, const dt_list_item_t *item,
@@ -129,9 +141,9 @@ static bool s_fetch_found (console_call_t *self, const s_query_t *query, s_page_
         if (node.has_node) {
             json_array_append_new (page->items,
                                    s_show_node (query, page, page->paths[i], &node.node));
-        } else if (node.code == DT_BATCH_TOO_LARGE) { // so are the values
+        } else if (node.code == DT_BATCH_TOO_LARGE || !query->is_live) { // or removed meanwhile
             json_array_append_new (page->items, console_json_key (page->paths[i], false));
-        } // else it was removed meanwhile
+        }
     }
     return true;
 }
@@ -151,7 +163,7 @@ static bool s_fail (console_call_t *self, int code, const dt_result_t *result)
 static bool s_has_looked_enough (const s_query_t *query, uint64_t looks, int pages)
 {
     if (query->match.bytes > 0) {
-        return looks >= LOOKS_MAX || (query->finds && query->values && pages >= PAGES_MAX);
+        return looks >= LOOKS_MAX || (s_reads_values (query) && pages >= PAGES_MAX);
     }
     return query->values || pages >= PAGES_MAX;
 }
@@ -203,9 +215,16 @@ json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code)
                                                 (json_int_t) group, "error", dt_code_name (code)));
 }
 
-void console_list_answer (console_call_t *self, json_t *items, uint64_t index, dt_bytes_t next,
-                          uint32_t unanswered)
+void console_list_answer (console_call_t *self, json_t *items, uint64_t index, dt_bytes_t after,
+                          dt_bytes_t moment, uint32_t unanswered)
 {
+    dt_buffer_t text = {0};
+    dt_buffer_append (&text, after.data, after.bytes);
+    for (size_t i = 0; after.bytes > 0 && i < moment.bytes; i++) {
+        dt_buffer_printf (&text, "%s%02x", i == 0 ? MOMENT_MARK : "",
+                          ((const uint8_t *) moment.data)[i]);
+    }
+    const dt_bytes_t next = dt_bytes (text.data, text.bytes);
     console_answer_index (self, index);
     console_answer_json (
         self, 200,
@@ -214,6 +233,27 @@ void console_list_answer (console_call_t *self, json_t *items, uint64_t index, d
             console_json_path (console_call_path (self), true), "index", (json_int_t) index, "next",
             next.bytes ? console_json_path (next, false) : json_null (), "items", items,
             "unanswered", unanswered ? json_integer (unanswered) : NULL)));
+    dt_buffer_deinit (&text);
+}
+
+// Take the moment off the end of `after`. Returns false after answering.
+static bool s_split_after (console_call_t *self, s_query_t *query)
+{
+    dt_buffer_t *after = &query->after;
+    const size_t mark_bytes = strlen (MOMENT_MARK);
+    const uint8_t *mark =
+        after->bytes > 0 ? memmem (after->data, after->bytes, MOMENT_MARK, mark_bytes) : NULL;
+    if (!mark) {
+        return true;
+    }
+    const size_t name_bytes = (size_t) (mark - after->data);
+    const size_t digits = after->bytes - name_bytes - mark_bytes;
+    const bool is_valid =
+        digits > 0 && sodium_hex2bin (dt_buffer_reserve (&query->moment, digits), digits,
+                                      (const char *) mark + mark_bytes, digits, NULL,
+                                      &query->moment.bytes, NULL) == 0;
+    after->bytes = name_bytes;
+    return is_valid || console_invalid (self, "after must be a name, or the `next` of a page");
 }
 
 static void s_show_page (console_call_t *self, s_query_t *query)
@@ -230,17 +270,21 @@ static void s_show_page (console_call_t *self, s_query_t *query)
                         query->reveals);
     client_list_describe_mounts (list);
     client_list_join_groups (list);
+    if (!query->is_live) {
+        client_list_keep_moment (list, dt_bytes (query->moment.data, query->moment.bytes));
+    }
     console_search_init (&query->search, query->match);
     client_list_slice (list, dt_bytes (query->after.data, query->after.bytes));
     const bool is_read = s_fill (self, query, &page, list);
     page.index = client_list_index (list);
     page.unanswered = client_list_undescribed (list);
-    dt_list_close (&list);
     const bool lacks_nodes = s_fetches_later (query) && page.found > 0;
     if (is_read && (!lacks_nodes || s_fetch_found (self, query, &page))) {
         console_list_answer (self, page.items, page.index,
-                             dt_bytes (query->after.data, query->after.bytes), page.unanswered);
+                             dt_bytes (query->after.data, query->after.bytes),
+                             client_list_moment (list), page.unanswered);
     }
+    dt_list_close (&list);
     console_masks_deinit (&page.masks);
     console_search_deinit (&query->search);
     json_decref (page.items);
@@ -270,7 +314,7 @@ void console_list (console_call_t *self)
     static const char *const parameters[] = {
         "limit", "after",      "names", "values", "match",   "recursive", "count", "meta",
         "stale", "max_age_ms", "types", "find",   "numeric", "reveal",    NULL};
-    s_query_t query = {.limit = ITEMS_PRESET};
+    s_query_t query = {.limit = ITEMS_PRESET, .is_live = console_call_is_from_page (self)};
     bool count, numeric;
     query.finds = console_call_has (self, "find");
     if (console_call_allows (self, parameters) && console_call_flag (self, "names", &query.names) &&
@@ -280,7 +324,7 @@ void console_list (console_call_t *self)
         console_call_flag (self, "count", &count) &&
         console_call_flag (self, "numeric", &numeric) &&
         console_call_number (self, "limit", ITEMS_MAX, &query.limit) &&
-        console_call_place (self, "after", &query.after) &&
+        console_call_place (self, "after", &query.after) && s_split_after (self, &query) &&
         console_call_text (self, query.finds ? "find" : "match", &query.match)) {
         query.limit = query.limit ? query.limit : 1;
         if (query.finds && console_call_has (self, "match")) {
@@ -294,7 +338,8 @@ void console_list (console_call_t *self)
                 "the parameter numeric cannot be combined with count, recursive, find or match");
         } else if (numeric) {
             console_list_in_order (self, query.limit,
-                                   dt_bytes (query.after.data, query.after.bytes), query.names,
+                                   dt_bytes (query.after.data, query.after.bytes),
+                                   dt_bytes (query.moment.data, query.moment.bytes), query.names,
                                    query.values, query.reveals);
         } else if (count) {
             s_show_count (self, query.recursive);
@@ -303,4 +348,5 @@ void console_list (console_call_t *self)
         }
     }
     dt_buffer_deinit (&query.after);
+    dt_buffer_deinit (&query.moment);
 }

@@ -8,6 +8,7 @@
 typedef struct {
     console_call_t *call;
     dt_bytes_t to;
+    const document_move_t *move;
     bool is_answered;
 } s_move_t;
 
@@ -24,7 +25,7 @@ static bool s_check_free (console_call_t *call, dt_bytes_t to)
 static bool s_check (void *user, const dt_node_t *source)
 {
     s_move_t *self = user;
-    self->is_answered = !console_check_condition (self->call, source) ||
+    self->is_answered = !console_check_condition (self->call, source, self->move->result->index) ||
                         !console_check_target (self->call, source) ||
                         !s_check_free (self->call, self->to);
     return !self->is_answered;
@@ -42,6 +43,7 @@ void console_move (console_call_t *call)
                                 .copies = call->variant == CONSOLE_COPY,
                                 .check = s_check,
                                 .user = &self};
+        self.move = &move;
         const int code = document_move (&move);
         if (dt_code_is_success (code)) {
             console_answer_json (

@@ -9,6 +9,7 @@
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/dt_client_past.h"
 #include "dtkv/console/api/console_masks.h"
 #include "dtkv/console/api/console_names.h"
 #include "dtkv/console/api/console_routes.h"
@@ -22,6 +23,7 @@ typedef struct {
     size_t count, bytes, limit;
     dt_bytes_t beyond; // Owned: the lowest path that was left out, or no bytes.
     uint64_t index;
+    dt_bytes_t moment; // Of the listing (client_list.h). The console's page has none.
     console_masks_t masks;
 } s_page_t;
 
@@ -46,6 +48,9 @@ static bool s_choose (console_call_t *call, s_page_t *page, dt_bytes_t after)
 {
     const dt_call_options_t options = console_call_reading (call, DT_KEYS_ONLY);
     dt_list_t *list = client_list_open (call->client, console_call_path (call), 0, &options);
+    if (!console_call_is_from_page (call)) {
+        client_list_keep_moment (list, page->moment);
+    }
     dt_buffer_t scratch = {0};
     dt_list_item_t item;
     int code;
@@ -63,6 +68,13 @@ static bool s_choose (console_call_t *call, s_page_t *page, dt_bytes_t after)
     }
     s_cut (page);
     page->index = client_list_index (list);
+    page->moment = console_call_keep (call, client_list_moment (list));
+    if (page->moment.bytes > 0) { // It has one group, and then the index.
+        msgpack_cursor_t moment;
+        msgpack_cursor_init (&moment, page->moment.data, page->moment.bytes);
+        (void) msgpack_cursor_uint (&moment);
+        page->index = msgpack_cursor_uint (&moment);
+    }
     const bool is_done = dt_list_done (list);
     if (code == DT_SUCCESS) {
         console_refuse (call, 413, DT_TOO_BIG,
@@ -97,6 +109,27 @@ static bool s_show_mounts (console_call_t *call, const s_page_t *page, json_t *i
     return is_read;
 }
 
+// Set the item of a key that has changed since the listing's moment. Returns false after answering.
+static bool s_show_former (console_call_t *call, s_page_t *page, bool values, json_t *items,
+                           size_t at)
+{
+    const dt_call_options_t options = console_call_reading (call, DT_META);
+    dt_result_t *result = NULL;
+    dt_node_t node;
+    const dt_bytes_t path = page->paths[at];
+    const int code = dt_client_get_at (call->client, path, page->index, &options, &result);
+    bool is_read = code == DT_SUCCESS && dt_result_node (result, &node);
+    if (is_read) {
+        json_t *item = console_json_node (path, &node, values, UINT64_MAX);
+        json_array_set_new (items, at, console_mask (&page->masks, path, item));
+        is_read = console_call_charge_json (call, 0, values ? node.value.bytes : 0);
+    } else {
+        console_fail (call, code ? code : DT_MALFORMED, result);
+    }
+    dt_result_free (&result);
+    return is_read;
+}
+
 // Set the other items. *count becomes smaller if their values are too large for one reply. Returns false
 // after answering.
 static bool s_show_keys (console_call_t *call, s_page_t *page, bool values, json_t *items,
@@ -128,7 +161,12 @@ static bool s_show_keys (console_call_t *call, s_page_t *page, bool values, json
         if (!json_is_null (json_array_get (items, i)) || !dt_batch_item_next (&nodes, &node)) {
             continue;
         }
-        if (node.has_node) {
+        if (page->moment.bytes > 0 && (node.has_node ? node.node.meta.modify_index > page->index
+                                                     : node.code != DT_BATCH_TOO_LARGE)) {
+            if (!s_show_former (call, page, values, items, i)) {
+                return false;
+            }
+        } else if (node.has_node) {
             json_t *item = console_json_node (page->paths[i], &node.node, values, UINT64_MAX);
             json_array_set_new (items, i, console_mask (&page->masks, page->paths[i], item));
         } else if (node.code == DT_BATCH_TOO_LARGE && i > 0) {
@@ -159,16 +197,17 @@ static void s_answer (console_call_t *call, s_page_t *page, bool names, bool val
         const bool has_more = count < page->count || page->beyond.bytes > 0;
         console_list_answer (call, items, page->index,
                              has_more ? document_segment (page->paths[count - 1]) : dt_text (""),
-                             0);
+                             page->moment, 0);
         json_decref (items);
     }
     json_decref (found);
 }
 
-void console_list_in_order (console_call_t *call, uint64_t limit, dt_bytes_t after, bool names,
-                            bool values, bool reveals)
+void console_list_in_order (console_call_t *call, uint64_t limit, dt_bytes_t after,
+                            dt_bytes_t moment, bool names, bool values, bool reveals)
 {
     s_page_t page = {.paths = dt_zalloc (2 * limit, sizeof *page.paths), .limit = limit};
+    page.moment = moment;
     console_masks_init (&page.masks, call, values && console_call_is_from_page (call), reveals);
     if (console_call_take_turn (call) && s_choose (call, &page, after) &&
         console_call_charge_json (call, page.count, page.bytes)) {

@@ -13,10 +13,17 @@ bool console_find (console_call_t *call, dt_bytes_t path, dt_node_t *node)
            console_fail_reply (call, code);
 }
 
-bool console_check_condition (console_call_t *call, const dt_node_t *node)
+uint64_t console_matched_index (console_call_t *call, const dt_node_t *node, uint64_t read_index)
 {
-    return console_condition_judge (&call->condition, node->meta.modify_index, false) ==
-               CONSOLE_HOLDS ||
+    const uint64_t index = console_condition_highest (&call->condition, read_index);
+    return console_is_directory (node) && index >= node->meta.modify_index ? index : 0;
+}
+
+bool console_check_condition (console_call_t *call, const dt_node_t *node, uint64_t read_index)
+{
+    console_condition_t condition = call->condition;
+    condition.match = console_matched_index (call, node, read_index) ? NULL : condition.match;
+    return console_condition_judge (&condition, node->meta.modify_index, false) == CONSOLE_HOLDS ||
            console_fail (call, DT_CAS_MISMATCH, NULL);
 }
 
@@ -35,11 +42,15 @@ static dt_txn_t *s_plan (console_call_t *call, console_plan_fn *plan, const void
 {
     const dt_bytes_t path = console_call_path (call);
     dt_node_t node;
-    if (!console_find (call, path, &node) || !console_check_condition (call, &node)) {
+    if (!console_find (call, path, &node) ||
+        !console_check_condition (call, &node, call->result->index)) {
         return NULL;
     }
     dt_txn_t *txn = dt_txn_new ();
-    if (node.meta.modify_index > 0) {
+    if (console_is_directory (&node) && strcmp (call->request->method, "DELETE") == 0) {
+        // A condition on its index would cover its keys, which only the request may ask for.
+        dt_txn_if_create_index (txn, path, node.meta.create_index);
+    } else if (node.meta.modify_index > 0) {
         dt_txn_if_modify_index (txn, path, node.meta.modify_index);
     } else {
         dt_txn_if_absent (txn, path);

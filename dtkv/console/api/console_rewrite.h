@@ -9,8 +9,12 @@
 // not exist, and so is its modify index. Returns false after answering the request.
 bool console_find (console_call_t *call, dt_bytes_t path, dt_node_t *node);
 
+// If `node` is a directory, as read at an index: the index in If-Match since which it has not changed itself.
+// Otherwise 0.
+uint64_t console_matched_index (console_call_t *call, const dt_node_t *node, uint64_t read_index);
+
 // If-Match and If-None-Match hold for `node`. Returns false after answering the request.
-bool console_check_condition (console_call_t *call, const dt_node_t *node);
+bool console_check_condition (console_call_t *call, const dt_node_t *node, uint64_t read_index);
 
 // The call's path exists as `node`, and is a directory if it ended with a slash. Returns false after
 // answering the request.

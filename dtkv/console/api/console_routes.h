@@ -53,11 +53,11 @@ console_handler_fn console_log_get, console_log_post;
 // For GET /v1/keys/: a page of a directory, and the types in it.
 console_handler_fn console_list, console_documents_get_types;
 // The same page in numeric order. `after` is a name.
-void console_list_in_order (console_call_t *call, uint64_t limit, dt_bytes_t after, bool names,
-                            bool values, bool reveals);
-// Answer with such a page. `items` is borrowed, and `next` is empty after the last page.
-void console_list_answer (console_call_t *self, json_t *items, uint64_t index, dt_bytes_t next,
-                          uint32_t unanswered);
+void console_list_in_order (console_call_t *call, uint64_t limit, dt_bytes_t after,
+                            dt_bytes_t moment, bool names, bool values, bool reveals);
+// Answer with such a page. `items` is borrowed, and `after` is empty after the last page.
+void console_list_answer (console_call_t *self, json_t *items, uint64_t index, dt_bytes_t after,
+                          dt_bytes_t moment, uint32_t unanswered);
 
 // For POST /v1/keys/: the actions, and their variants.
 console_handler_fn console_ttl, console_move;

@@ -409,9 +409,21 @@ static void s_refuse_connection (console_call_t *call)
     console_run_end (call);
 }
 
+// A client that has given a write up may have made a later one at another node. One that has only ended its
+// own side of the connection looks the same, and gets this answer.
+static bool s_check_client (console_call_t *call)
+{
+    return strcmp (call->run.route->method, "GET") == 0 ||
+           !http_request_is_abandoned (call->request) ||
+           (call->request->is_doomed
+                ? console_fail (call, DT_STOPPING, NULL)
+                : console_invalid (call, "the connection was closed before this write could run; "
+                                         "keep both of its directions open until the response"));
+}
+
 static void s_handle (console_call_t *call)
 {
-    if (s_check_token (call)) {
+    if (s_check_client (call) && s_check_token (call)) {
         console_route_run (call->run.route, call);
     }
 }

@@ -1,6 +1,6 @@
 // console_stream - changes as server-sent events, for EventSource and curl -N.
 //
-// An event's id is the watch's cursor, which is GROUP.INDEX for a watch in one group.
+// An event's id is the watch's cursor, which is GROUP.INDEX@CLUSTER for a watch in one group.
 //
 // A stream takes its next event only when the socket has taken the last one. If the changes that pile up
 // meanwhile exceed the caller's share, the stream drops its watch, and later resumes where it was.

@@ -98,7 +98,7 @@ static bool s_read_depth (console_call_t *call, dt_watch_depth_t *depth)
 
 // Append the id of the event that was heard last, with a terminating zero, and say where it has the watched
 // path. False: the text is not an id.
-static bool s_decode_id (const char *text, dt_buffer_t *id, client_part_t *top)
+static bool s_decode_id (const char *text, dt_buffer_t *id, client_part_t *top, uint64_t *cluster)
 {
     client_parts_t parts = {0};
     if (!service_path_decode (id, text)) {
@@ -111,18 +111,19 @@ static bool s_decode_id (const char *text, dt_buffer_t *id, client_part_t *top)
         return false;
     }
     *top = *parts.items;
+    *cluster = parts.cluster;
     client_parts_deinit (&parts);
     return true;
 }
 
 // Where to go on. `id` stays empty if the request does not say.
-static bool s_read_id (console_call_t *call, dt_buffer_t *id, client_part_t *top)
+static bool s_read_id (console_call_t *call, dt_buffer_t *id, client_part_t *top, uint64_t *cluster)
 {
     const char *text = http_request_header (call->request, "Last-Event-ID");
     if (!text && !console_call_parameter (call, "after", &text)) {
         return false;
     }
-    if (text && !s_decode_id (text, id, top)) {
+    if (text && !s_decode_id (text, id, top, cluster)) {
         console_refuse (call, 400, DT_INVALID,
                         "the parameter after must be an event id, like 1.5021");
         return false;
@@ -131,7 +132,7 @@ static bool s_read_id (console_call_t *call, dt_buffer_t *id, client_part_t *top
 }
 
 // Find out whether the cursor comes from another cluster. Returns false after answering.
-static bool s_check_cluster (console_call_t *call, console_watching_t *watching)
+static bool s_check_cluster (console_call_t *call, console_watching_t *watching, uint64_t cluster)
 {
     dt_limits_t limits;
     const int code = dt_client_limits (call->client, &limits);
@@ -149,12 +150,14 @@ static bool s_check_cluster (console_call_t *call, console_watching_t *watching)
             call, "cluster is empty; take it from the reply to a poll, or leave it out");
     }
     console_word_t word;
-    watching->is_lost = named && strcmp (console_path_word (&word, named), watching->cluster) != 0;
+    watching->is_lost =
+        (cluster != 0 && cluster != limits.cluster_id) ||
+        (named && strcmp (console_path_word (&word, named), watching->cluster) != 0);
     return !watching->is_lost || !console_watch_is_poll (call) ||
            console_refuse (call, 410, DT_COMPACTED,
-                           "the parameter `cluster` names another cluster, so this one may have "
-                           "been rebuilt or restored; poll again with initial and without after "
-                           "and cluster, to get the current state");
+                           "the request names another cluster, so this one may have been rebuilt "
+                           "or restored; poll again with initial and without after and cluster, "
+                           "to get the current state");
 }
 
 static bool s_is_outage (int code)
@@ -218,6 +221,7 @@ void console_watch (console_call_t *call)
     dt_watch_options_t *options = &watching.options;
     dt_buffer_t *id = &watching.cursor;
     client_part_t top = {0};
+    uint64_t cluster = 0;
     bool names, initial, previous;
     if (console_call_allows (call, CONSOLE_NAMES ("after", "cluster", "initial", "depth", "names",
                                                   "previous", "wait_ms")) &&
@@ -225,7 +229,7 @@ void console_watch (console_call_t *call)
         console_call_flag (call, "initial", &initial) &&
         console_call_flag (call, "previous", &previous) && s_read_depth (call, &options->depth) &&
         console_call_number (call, "wait_ms", WAIT_MS_MAX, &(uint64_t){0}) &&
-        s_read_id (call, id, &top) && s_check_cluster (call, &watching)) {
+        s_read_id (call, id, &top, &cluster) && s_check_cluster (call, &watching, cluster)) {
         watching.index = top.index;
         watching.group = top.group;
         options->initial = initial && id->bytes == 0;

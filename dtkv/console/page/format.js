@@ -137,6 +137,7 @@ const DEPTHS = {
   topic: 0,
   consumer: 1,
   'feed source': 1,
+  'removed queues': 1,
   'partition count': 1,
   'timer directory': 1,
   'producer directory': 1,

@@ -84,9 +84,7 @@ paths:
       parameters:
         - name: keep_ttl
           in: query
-          description: >-
-            Do not change when a temporary key expires. Send `If-Match: *` with it, because otherwise a key that has
-            expired is created as a permanent one.
+          description: Do not change when a temporary key expires. A key that has expired gets 404.
           schema: {type: boolean}
         - name: ttl_ms
           in: query
@@ -1149,7 +1147,7 @@ components:
     watchCluster:
       name: cluster
       in: query
-      description: From the last poll. In another cluster, a poll gets 410, and a stream begins with `missed`.
+      description: For an id that names no cluster. In another one, a poll gets 410, and a stream begins with `missed`.
       schema: {type: string}
     watchWait:
       name: wait_ms
@@ -1316,12 +1314,12 @@ components:
         kind:
           type: string
           enum: [value, directory, temporary, temporary directory, lock, mount point, topic, consumer, partition count,
-            feed source, timer directory, producer directory, timer, producer]
+            feed source, timer directory, producer directory, removed queues, timer, producer]
         topic: {type: boolean, description: The mount point leads to a topic.}
         group: {type: integer, format: int64, description: 'The group that a mount point leads to. Its `value` has the same number as text.'}
         bytes: {type: integer, format: int64}
         version: {type: integer, format: int64}
-        index: {type: integer, format: int64, description: 'The log index of the last change, which is also the ETag.'}
+        index: {type: integer, format: int64, description: 'The log index of the last change, which is the ETag of a key.'}
         create_index: {type: integer, format: int64}
         create_time_ms: {type: integer, format: int64}
         modify_time_ms: {type: integer, format: int64}
@@ -1425,7 +1423,7 @@ components:
         path: {type: string, description: 'As in a URL, without a slash at the end.'}
         value: {$ref: '#/components/schemas/Bytes'}
         ttl_ms: {type: integer, format: int64, minimum: 1}
-        keep_ttl: {type: boolean, description: A missing key is created as a permanent one; add a condition that it exists.}
+        keep_ttl: {type: boolean, description: Keep the expiry. A missing key fails the transaction.}
         recursive: {type: boolean}
         by: {type: integer, format: int64}
         token: {$ref: '#/components/schemas/Id'}

@@ -232,6 +232,13 @@ static bool s_read_header (const char *name, json_t *value, http_reader_t *reade
     return true;
 }
 
+static bool s_is_guard (const char *option, const char *method)
+{
+    return strcmp (option, "once") == 0 || strcmp (option, "expect") == 0 ||
+           (strcmp (method, "DELETE") == 0 &&
+            (strcmp (option, "topic_id") == 0 || strcmp (option, "queue_id") == 0));
+}
+
 // An option may be null, but a condition must not vanish.
 static bool s_read_map (const json_t *head, bool is_options, http_request_t *request,
                         service_problem_t *problem)
@@ -241,6 +248,9 @@ static bool s_read_map (const json_t *head, bool is_options, http_request_t *req
     for (void *at = json_object_iter (map); at; at = json_object_iter_next (map, at)) {
         const char *name = json_object_iter_key (at);
         json_t *value = json_object_iter_value (at);
+        if (is_options && !s_is_given (value) && s_is_guard (name, request->method)) {
+            return service_json_fail (problem, "%s is null; leave it out to do without it", name);
+        }
         if (is_options ? s_is_given (value) && !s_read_option (name, value, request, problem)
                        : !s_read_header (name, value, &request->reader, problem)) {
             return false;

@@ -61,7 +61,12 @@ static bool s_read_once (txn_reader_t *self, json_t *root)
 
 bool txn_json_read (txn_reader_t *self, json_t *root)
 {
-    static const char *const optional[] = {"if", "then", "else", "once", "once_ttl_ms", NULL};
+    static const char *const optional[] = {"then", "else", "once_ttl_ms", NULL};
+    const char *guard = json_is_null (json_object_get (root, "if")) ? "if" : "once";
+    if (json_is_null (json_object_get (root, guard))) {
+        return service_json_fail (&self->problem, "%s is null; leave it out to do without it",
+                                  guard);
+    }
     service_json_drop_nulls (root, optional, NULL);
     if (self->takes_once && json_object_get (root, "once") && !s_read_once (self, root)) {
         return false;
