@@ -121,6 +121,7 @@ dtctl_topic_part_t dtctl_topic_part (dt_bytes_t top, dt_bytes_t name, const dt_n
         [TOPIC_PRODUCERS] = {NULL, "producer list", 'd'},
         [TOPIC_PRODUCER] = {NULL, "producer list", '-'},
         [TOPIC_SOURCE] = {NULL, "topic show", '-'},
+        [TOPIC_REMOVED] = {NULL, "topic show", '-'},
         [TOPIC_PARTITION_COUNT] = {NULL, "topic show", '-'},
     };
     const topic_part_t part = topic_part (top, name, node);

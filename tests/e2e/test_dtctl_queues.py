@@ -323,7 +323,7 @@ def test_workers_and_followers_outlast_the_hosts_of_a_group(workspace: Workspace
     check_equal([each.wait(lib.WAIT_S) for each in (worker, late)], [0, 0])
     check_equal((cluster.ctl("get", "a.sum").text, counts(cluster, "failures")), ("1", [0]))
     cluster.ctl("publish", "a.t", "w")
-    check_equal((follower.wait(lib.WAIT_S), follower.stdout.read()), (0, b"w\n"))
+    check_equal((follower.stdout.readline(), follower.wait(lib.WAIT_S)), (b"w\n", 0))
 
 
 def test_an_unknown_group_ends_workers_and_followers(workspace: Workspace) -> None:

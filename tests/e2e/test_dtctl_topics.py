@@ -225,6 +225,16 @@ def test_a_slow_pipe_is_published_as_it_comes_until_ctrl_c(workspace: Workspace)
     check_equal(publisher.wait(lib.WAIT_S), 3, "the exit code while the pipe is still open")
 
 
+def test_a_consumer_does_not_pass_what_is_still_in_the_pipe(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 100)
+    node.ctl("read", "a.t", "--consumer", "c", "--count", "10")
+    reader = start(node, "read", "a.t", "--consumer", "c")
+    check_equal(os.read(reader.stdout.fileno(), 3), b"10\n")
+    reader.stdout.close()
+    reader.wait(lib.WAIT_S)
+    check_equal(positions(node), [10])
+
+
 def test_a_follower_outlasts_an_outage_but_not_its_reader(workspace: Workspace) -> None:
     node = node_with_topic(workspace, 1)
     reader = start(node, "read", "a.t", "--follow", "--timeout", "2s")

@@ -2,6 +2,9 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/dt_streams_posix.h"
@@ -15,6 +18,7 @@ enum {
     S_WAIT_MS = 500,     // An idle reader notices a signal or a closed pipe after this long.
     S_RETRY_MS = 200,    // The pause after a failed request.
     S_REMIND_MS = 60000, // An outage is reported this often.
+    S_DRAIN_MS = 32,     // The longest pause between two looks at a pipe.
     S_PAGE_ITEMS = 10000,
     S_UNWRITTEN = -1, // In place of an exit code: the output has failed, which dtctl_run judges.
 };
@@ -123,6 +127,35 @@ static int s_save (s_read_t *self, const dt_position_t *position)
     return rc;
 }
 
+// Wait until the reader of a pipe or socket has taken all output. False: it has gone without that, or has not
+// done so soon after a signal.
+static bool s_await_delivery (void)
+{
+    struct stat status;
+    if (fstat (STDOUT_FILENO, &status) != 0 ||
+        !(S_ISFIFO (status.st_mode) || S_ISSOCK (status.st_mode))) {
+        return true;
+    }
+    const bool is_pipe = S_ISFIFO (status.st_mode);
+    struct pollfd reader = {.fd = STDOUT_FILENO};
+    for (int pause_ms = 1, late_ms = 0; late_ms < S_WAIT_MS;) {
+        int bytes = 0;
+        if (ioctl (STDOUT_FILENO, is_pipe ? FIONREAD : TIOCOUTQ, &bytes) != 0) {
+            return false;
+        }
+        if (bytes == 0) { // A socket drops what its reader has left, and has an error then.
+            return is_pipe || poll (&reader, 1, 0) != 1 || !(reader.revents & POLLERR);
+        }
+        if (reader.revents & (POLLERR | POLLHUP)) {
+            return false;
+        }
+        (void) poll (&reader, 1, pause_ms);
+        late_ms += dtctl_interrupted () ? pause_ms : 0;
+        pause_ms *= pause_ms < S_DRAIN_MS ? 2 : 1;
+    }
+    return false;
+}
+
 // Write out what has been printed, and only then move the consumer to the reader's position.
 static int s_commit (s_read_t *self, const dt_reader_progress_t *progress)
 {
@@ -132,6 +165,9 @@ static int s_commit (s_read_t *self, const dt_reader_progress_t *progress)
     }
     dt_position_t position = self->position;
     const bool has_moved = position.topic_id == 0 || position.offset != progress->position;
+    if (position.consumer.data && has_moved && position.topic_id && !s_await_delivery ()) {
+        return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : S_UNWRITTEN;
+    }
     position.topic_id = progress->topic_id;
     position.offset = progress->position;
     const int rc = position.consumer.data && has_moved ? s_save (self, &position) : 0;
@@ -228,9 +264,9 @@ const dtctl_command_t dtctl_command_read = {
     "A PLACE is first, last (the newest message), end (after the newest message), an offset, an age\n"
     "such as 90s or 2h, or a time such as 2026-01-31 or 2026-01-31T12:00:00+01:00 (default zone: UTC).\n"
     "\n"
-    "With --consumer, the position is saved after the messages have been written, so a crash can\n"
-    "repeat messages. A message in a pipe counts as written: use --count rather than head. --from\n"
-    "applies only if the consumer is new. To share messages among several readers, use dtctl work.\n"
+    "With --consumer, the position is saved after the messages have reached a file, or the reader of\n"
+    "a pipe has taken them, so a crash can repeat messages. --from applies only if the consumer is\n"
+    "new. To have each message processed, or to share them among several readers, use dtctl work.\n"
     "\n"
     "In a partitioned topic, read one partition, such as events.3.\n"
     "If messages were deleted before they were read, read reports their number and exits with 12.\n"
