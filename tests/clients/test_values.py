@@ -109,11 +109,20 @@ def quoted(text):
 def write_through_front_ends(node, api):
     """Returns for each of them the names that it has said something about."""
     notes = dict.fromkeys(["put", "cas", "http", "post"], "")
-    for name, (_, given, _) in CASES.items():
-        notes["put"] += run(node, f"put v.put.{name} -", 0, given.encode()).err
-        notes["cas"] += run(node, f"cas v.cas.{name} --absent -", 0, given.encode()).err
+    for name, (_, given, plain) in CASES.items():
+        code = 2 if plain is None else 0
+        said = {
+            "put": run(node, f"put v.put.{name} -", code, given.encode()).err,
+            "cas": run(node, f"cas v.cas.{name} --absent -", code, given.encode()).err,
+        }
         answer = api.http.ask("PUT", f"/v1/keys/v/http/{name}", given.encode())
-        notes["http"] += answer.headers.get("Dongting-Warning", "")
+        check_equal(answer.status, 400 if code else 201, name)
+        said["http"] = answer.headers.get("Dongting-Warning", "")
+        for writer, text in said.items():
+            if code:  # The readers must still agree on what an earlier release has stored.
+                run(node, "batch -", 0, f"put v.{writer}.{name} {quoted(given)}".encode())
+            else:
+                notes[writer] += text
         body = json.dumps({"then": [{"do": "put", "path": f"v/post/{name}", "value": given}]})
         answer = api.http.ask(
             "POST", "/v1/transaction", body.encode(), headers={"Content-Type": "application/json"}
@@ -147,7 +156,7 @@ def test_all_writers_and_readers_agree_on_a_value(workspace):
             puts = [line("put", f"v.{language}.{name}", value=x[1]) for name, x in CASES.items()]
             answers(workspace, language, node.endpoint, puts)
         for writer, noted in write_through_front_ends(node, api).items():
-            check_equal(noted, [name for name, x in CASES.items() if x[1] != x[2]], writer)
+            check_equal(noted, [name for name, x in CASES.items() if x[2] not in (x[1], None)], writer)
         for writer in writers:
             stored = [x.value.decode() for x in store.list(f"v.{writer}", types=False)]
             wanted = [given if writer in LANGUAGES else plain or given for _, given, plain in TABLE]
@@ -164,7 +173,7 @@ def test_all_writers_and_readers_agree_on_a_value(workspace):
                 node.ctl("cas", f"v.{writer}.{name}", f"--value={given}", "--remove")
     node.ctl("txn", "if value v.C.k01 off", "then get v.C.k01")
     node.ctl("txn", "if value v.C.k01 != off", "then get v.C.k01", code=10)
-    run(node, "cas v.C.k01 --value on x", 4)
+    run(node, "cas v.C.k01 --value on yes", 4)
 
 
 def test_the_libraries_set_types_and_marks(workspace):

@@ -19,6 +19,7 @@ def _empty(nodes: Iterable[Node]) -> None:
     for node in nodes:
         node.kill()
         shutil.rmtree(node.data_dir)
+        node.is_new = True
 
 
 def _names(folder: Path) -> list[str]:

@@ -232,7 +232,7 @@ def test_it_says_when_rights_keep_a_type_from_coming_back(workspace: lib.Workspa
         check(f"you may not {name} %types" in ran.err, ran.err)
         check("1 created, 0 changed" in ran.text, ran.text)
     guarded.admin("put", "b.n", "2")
-    ran = guarded.ask(principal, "snapshot", "restore", backup, "b", "--yes")
+    ran = guarded.ask(principal, "snapshot", "restore", backup, "b", "--yes", code=1)
     check("b.%types was not restored" in ran.err, ran.err)
     check("0 created, 1 changed" in ran.text, ran.text)
     check_equal(guarded.admin("get", "b.n").text, "1")

@@ -321,6 +321,7 @@ static void s_forgo_types (restore_t *self, const restore_part_t *part, const re
     self->set -= step->kind == RESTORE_SET;
     self->created -= step->kind == RESTORE_CREATE;
     if (part->beside == 0) {
+        self->is_incomplete = true;
         service_note_at (self->caller, restore_step_path (self, part, step),
                          "was not restored, because you may not write it; the keys beside it may "
                          "have other types than in the backup");

@@ -68,6 +68,7 @@ void restore_mounts_plan (restore_t *self)
         admin_level_of_group (&self->caller->cluster, self->root) < DT_LEVEL_CORRECTIONS) {
         service_note (self->caller, "mounted directories that are not in the backup stay, because "
                                     "removing them needs feature level 11");
+        self->is_incomplete = true;
     } else if (unsaved) {
         s_mark (self, unsaved);
     }
