@@ -159,7 +159,7 @@ def test_a_single_key_is_text_without_the_permission_for_its_directory(workspace
         store.put_many({"db.port": "1", "db.%types": '{"number":["port"]}'})
         readers = [Reader(workspace, each, node.endpoint, "db.port", alice) for each in LANGUAGES]
         expect(1)
-        lib.run([*access, "revoke", "alice", "all", "db"])
+        lib.run([*access, "revoke", "alice", "all", "db"], code=4)  # She keeps db.port.
         expect("1")
         readers += [Reader(workspace, each, node.endpoint, "db.port", alice) for each in LANGUAGES]
         store.put("db.port", "2")

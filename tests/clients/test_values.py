@@ -156,7 +156,9 @@ def test_all_writers_and_readers_agree_on_a_value(workspace):
             puts = [line("put", f"v.{language}.{name}", value=x[1]) for name, x in CASES.items()]
             answers(workspace, language, node.endpoint, puts)
         for writer, noted in write_through_front_ends(node, api).items():
-            check_equal(noted, [name for name, x in CASES.items() if x[2] not in (x[1], None)], writer)
+            check_equal(
+                noted, [name for name, x in CASES.items() if x[2] not in (x[1], None)], writer
+            )
         for writer in writers:
             stored = [x.value.decode() for x in store.list(f"v.{writer}", types=False)]
             wanted = [given if writer in LANGUAGES else plain or given for _, given, plain in TABLE]
@@ -174,6 +176,23 @@ def test_all_writers_and_readers_agree_on_a_value(workspace):
     node.ctl("txn", "if value v.C.k01 off", "then get v.C.k01")
     node.ctl("txn", "if value v.C.k01 != off", "then get v.C.k01", code=10)
     run(node, "cas v.C.k01 --value on yes", 4)
+
+
+def test_no_writer_replaces_a_value_by_one_that_does_not_fit(workspace):
+    node = workspace.node(console=PORT, groups="1,2")
+    node.ctl("mount", "far", "2")
+    node.ctl("put", "--type", "boolean", "far.debug", "false")
+    node.ctl("put", "--type", "boolean", "--ttl", "1h", "far.up", "false")
+    for language in LANGUAGES:
+        puts = [line("put", "far.debug", value=value) for value in ("flase", "off")]
+        check_equal(answers(workspace, language, node.endpoint, puts), [False, True], language)
+    for command in "batch", "txn":
+        for put in b"put far.debug flase", b"put near 1\nput far.debug flase":
+            ran = node.ctl(command, "-", stdin=put, code=None)
+            lib.check(ran.code != 0, ran)
+    with connect(node.endpoint) as store:
+        check_equal(answer_in_python(store, "put", "far.up", value="flase", ttl=60), False)
+    check_equal([node.ctl("get", f"far.{name}").text for name in ("debug", "up")], ["off", "false"])
 
 
 def test_the_libraries_set_types_and_marks(workspace):

@@ -395,6 +395,48 @@ START_TEST (random_transactions_agree_with_a_model)
 }
 END_TEST
 
+// A request, its code, and the value of the number a.x afterwards.
+static const struct {
+    uint16_t operation;
+    int code;
+    const char *body, *x;
+} s_values[] = {
+    // clang-format off
+    {PROTOCOL_PUT, DTKV_SUCCESS_OVERWRITE, "['a.x' '-2.5']", "-2.5"},
+    {PROTOCOL_PUT, DTKV_SUCCESS_OVERWRITE, "['a.t' 'text']", "1"},
+    {PROTOCOL_PUT, DTKV_INVALID_VALUE, "['a.x' 'many']", "1"},
+    {PROTOCOL_PUT, DTKV_INVALID_VALUE, "['a.x' '']", "1"},
+    {PROTOCOL_COMPARE_AND_SET, DTKV_INVALID_VALUE, "['a.x' 0 '1' 'true']", "1"},
+    {PROTOCOL_BATCH_PUT, DTKV_INVALID_VALUE, "[[['a.x' '5'] ['a.y' 'many']] 32]", "1"},
+    {PROTOCOL_PATCH, DTKV_INVALID_VALUE, "['a' nil nil [[0 'x' '5'] [0 'y' 'many']]]", "1"},
+    {PROTOCOL_TRANSACTION, DTKV_INVALID_VALUE, "[[] [[GET ['a.%types']] [PUT ['a.x' 'many']]]]", "1"},
+    {PROTOCOL_TRANSACTION, DTKV_INVALID_VALUE, "[[] [[MOVE ['a.x' 'a.z']] [PUT ['a.z' 'many']]]]", "1"},
+    // These change the type.
+    {PROTOCOL_TRANSACTION, 0, "[[] [[PUT ['a.x' 'many']] [REMOVE ['a.%types']]]]", "many"},
+    {PROTOCOL_TRANSACTION, 0, "[[] [[REMOVE ['a.x']] [PUT ['a.x' '1']] [PUT ['a.x' 'many']]]]", "many"},
+    {PROTOCOL_PATCH, 0, "['a' nil nil [[0 'x' 'many'] [0 '%types' '{}']]]", "many"},
+    // clang-format on
+};
+
+START_TEST (a_value_must_fit_the_type_of_its_key)
+{
+    ck_assert_int_eq (kv_apply_text (&s_kv, s_values[_i].operation, s_values[_i].body),
+                      s_values[_i].code);
+    ck_assert_str_eq (s_value ("a.x"), s_values[_i].x);
+}
+END_TEST
+
+START_TEST (level_12_stores_any_value_and_that_can_be_replaced)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_SAFE_DEFAULTS - 1);
+    s_put ("a.x", "many");
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_SAFE_DEFAULTS);
+    s_put ("a.x", "more");
+    s_put ("a.x", "3");
+    EXPECT (PUT, INVALID_VALUE, "['a.x' 'many']");
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("types");
@@ -412,6 +454,9 @@ int main (void)
     tcase_add_test (tcase, one_write_reads_a_bounded_amount_of_types);
     tcase_add_test (tcase, one_write_keeps_a_bounded_number_of_names);
     tcase_add_loop_test (tcase, random_transactions_agree_with_a_model, 0, 3);
+    tcase_add_loop_test (tcase, a_value_must_fit_the_type_of_its_key, 0,
+                         sizeof s_values / sizeof *s_values);
+    tcase_add_test (tcase, level_12_stores_any_value_and_that_can_be_replaced);
     Suite *suite = suite_create ("dtkv_types");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -410,7 +410,14 @@ def test_a_restored_directory_has_the_newest_rules_that_its_node_knew(
     check(reads(guarded, alice) and not reads(guarded, bob), "the group itself has the rules")
     # The manual's way to rules of its own.
     guarded.ask_locally(2, "rm", "-r", "--yes", "@access")
-    guarded.ask_locally(2, "access", "init", f"{guarded.home}/.config/dongting/key", "--cluster", guarded.cluster_key)
+    guarded.ask_locally(
+        2,
+        "access",
+        "init",
+        f"{guarded.home}/.config/dongting/key",
+        "--cluster",
+        guarded.cluster_key,
+    )
     for _ in range(2):
         check(not reads(guarded, alice) and not reads(guarded, bob), "the old rules are gone")
         guarded.run("--endpoint", node.endpoint, "put", "a", "1")

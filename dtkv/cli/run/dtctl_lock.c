@@ -557,7 +557,7 @@ const dtctl_command_t dtctl_command_lock = {
     "The command's environment has DONGTING_LOCK_PATH and DONGTING_LOCK_TOKEN. The token increases\n"
     "each time the lock is granted, so other systems can reject writes that carry an older token.\n"
     "The environment also has DTCTL_GUARD, which makes dtctl writes inside the command fail with exit\n"
-    "code 4 once the lock is no longer held. Give --guard '' to write without this check.\n"
+    "code 4 once the lock is no longer held. Give --guard none to write without this check.\n"
     "\n"
     "dtctl renews the lease while the command runs. If renewal fails, the command and all processes\n"
     "that it started get SIGTERM when a third of the lease is left, and SIGKILL when a tenth is left.\n"

@@ -93,8 +93,8 @@ paths:
         - name: type
           in: query
           description: >-
-            Give the key this type. Without it, the value is read as the key's present type, and the header
-            `Dongting-Warning` says so if it does not fit, or if its spelling was changed.
+            Give the key this type. Without it, the value is read as the key's present type, and is refused if it
+            does not fit. The header `Dongting-Warning` says so if its spelling was changed.
           schema: {type: string, enum: [text, number, boolean, 'null', datetime]}
         - {name: secret, in: query, description: Mark the key as secret., schema: {type: boolean}}
         - {$ref: '#/components/parameters/IfMatch'}
@@ -290,7 +290,7 @@ paths:
         - {name: last_wins, in: query, description: 'In .env, .properties and INI, take the last of duplicate keys.', schema: {type: boolean}}
         - {name: prune, in: query, description: Remove the keys that the document lacks., schema: {type: boolean}}
         - {name: allow_empty, in: query, description: Let `prune` remove everything., schema: {type: boolean}}
-        - {name: keep_order, in: query, description: Store the order of each map's names., schema: {type: boolean}}
+        - {name: keep_order, in: query, description: Store the order of sorted names too., schema: {type: boolean}}
         - {$ref: '#/components/parameters/reveal'}
         - {name: dry_run, in: query, description: Change nothing., schema: {type: boolean}}
         - {name: message, in: query, description: A message for the log., schema: {type: string}}

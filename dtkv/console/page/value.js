@@ -134,20 +134,35 @@ export async function showValue(panel, path, signal, onDraft) {
     drawRest();
   }
 
-  /** Say what was done, with a way back. @param {string} said @param {any} old @param {number | null} index of what is there now */
-  function undoable(said, old, index) {
+  /**
+   * Say what was done, with a way back.
+   * @param {string} said @param {any} old @param {number | null} index of what is there now
+   * @param {string} [type] which the key has lost
+   */
+  function undoable(said, old, index, type) {
     const over = index === null ? null : { ...old, index };
-    const undo = () => write(path, bytes(old.value), over).then(refresh, complain);
+    const undo = () => write(path, bytes(old.value), over, type).then(refresh, complain);
     // Undoing the removal of a temporary key would make it permanent.
     tell(said, old?.value && (over || old.kind === 'value') && button('Undo', undo));
   }
 
   /** @param {any} value @param {any} old */
   async function replace(value, old) {
-    const { index, note } = await write(path, value, old);
+    const type = recordedType(path, await loadTypes(parent(path)));
+    const text =
+      typeof value === 'string'
+        ? value
+        : new TextDecoder('utf-8', { ignoreBOM: true }).decode(value);
+    const lost = type && !type.fits(text) ? type : undefined;
+    const { index, note } = await write(path, value, old, lost && 'text');
     if (drafts.get(path)?.text === value) drafts.drop(path);
     await refresh();
-    undoable(note ? `Saved. ${note}.` : 'Saved.', old, index);
+    undoable(
+      note ? `Saved. ${note}.` : 'Saved.',
+      old,
+      index,
+      lost?.fits(old?.value?.text ?? '') ? lost.id : undefined,
+    );
   }
 
   /** @param {ArrayBuffer} data @param {any} old */

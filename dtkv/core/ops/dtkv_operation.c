@@ -3,6 +3,7 @@
 #include "dtkv/core/modules/cross/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -11,7 +12,19 @@ const dtkv_definition_t dtkv_undefined = {0};
 int dtkv_run_write (dtkv_context_t *self, uint16_t operation, const dtkv_request_t *request)
 {
     dtkv_write_fn *write = dtkv_definition (operation)->write;
-    return write ? write (self, request) : dtkv_reply_nil (self, DTKV_CLIENT_REQ_ERROR);
+    if (!write) {
+        return dtkv_reply_nil (self, DTKV_CLIENT_REQ_ERROR);
+    }
+    dtkv_types_t *types = self->types;
+    if (!types || !self->tree->has_level_13 || dtkv_part_is_promised (self->part)) {
+        return write (self, request);
+    }
+    types->request = request;
+    types->operation = operation;
+    types->is_searched = false;
+    const int code = write (self, request);
+    types->request = NULL;
+    return code;
 }
 
 int dtkv_run_read (const dtkv_view_t *view, uint16_t operation, const dtkv_request_t *request,

@@ -4,6 +4,7 @@
 
 #include "dtkv/core/modules/quotas/dtkv_quota.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -211,6 +212,7 @@ int dtkv_put_value (dtkv_context_t *self, const dtkv_path_t *path, msgpack_slice
             return dtkv_reply_nil (self, DTKV_DIR_EXISTS);
         }
         int refusal = dtkv_may_put_temporary (self, node, flags);
+        refusal = refusal ? refusal : dtkv_types_judge_value (self, node, path, value);
         if (!refusal) {
             refusal = dtkv_quota_judge_value (self, node, path, value.bytes);
         }

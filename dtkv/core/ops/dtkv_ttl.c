@@ -4,6 +4,7 @@
 #include "dtkv/core/modules/topics/dtkv_topic_lookup.h"
 #include "dtkv/core/ops/dtkv_caller.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_reach.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -161,7 +162,8 @@ int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)
         code = s_lifetime (self, request, node, &lifetime);
     }
     if (!code && node) {
-        code = dtkv_quota_judge_value (self, node, path, request->value.bytes);
+        code = dtkv_types_judge_value (self, node, path, request->value);
+        code = code ? code : dtkv_quota_judge_value (self, node, path, request->value.bytes);
     }
     if (code) {
         return dtkv_reply_nil (self, code);

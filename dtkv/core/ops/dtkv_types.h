@@ -23,7 +23,18 @@ typedef struct dtkv_types {
     dtkv_rows_t open;   // The types that the entry has read, by the path of their first part.
     dtkv_rows_t former; // Likewise, the secret names in the parts that it has taken away.
     uint64_t work;      // About how many bytes of them it has gone through, or keeps.
+
+    // While dtkv_run_write runs.
+    const dtkv_request_t *request; // NULL if its values are not judged.
+    uint16_t operation;
+    bool is_searched; // It is known that the request writes no `%types` key.
 } dtkv_types_t;
+
+// Call this before a key gets a new value. 0, or why the value is refused. From level 13 it must fit the
+// key's type, unless the request writes a `%types` key itself, or is a part that has been promised. A key
+// whose present value does not fit is read as text already, and takes any value.
+int dtkv_types_judge_value (dtkv_context_t *context, const dtkv_node_t *node,
+                            const dtkv_path_t *path, msgpack_slice_t value);
 
 // Whether the entry has read so many types that it must not move or remove anything more.
 bool dtkv_types_is_exhausted (const dtkv_types_t *self);

@@ -1,4 +1,4 @@
-// What the two files of dtkv_types share.
+// What the files of dtkv_types share.
 
 #ifndef DTKV_TYPES_PRIVATE_H
 #define DTKV_TYPES_PRIVATE_H

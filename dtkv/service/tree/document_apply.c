@@ -63,7 +63,8 @@ static int s_check_replaced (document_apply_t *self)
             return service_refuse_at (
                 self->caller, SERVICE_IN_THE_WAY,
                 document_whole_path (&self->whole, self->path, old->path),
-                "would lose its value, because the file has keys below it; only apply --prune replaces it. To keep both, put both in one .properties file");
+                "would lose its value, because the file has keys below it; only apply --prune "
+                "replaces it. To keep both, put both in one .properties file");
         }
     }
     return 0;
