@@ -38,7 +38,7 @@ keys "$data/cluster.key" "${pids[*]:-no}" "$endpoints"
 if [ -z "$known_nodes" ]; then
     for ((i = 1; i <= nodes; i++)); do
         mkdir -p "$data/$i"
-        "$dtd" --create --data-dir "$data/$i/node" > /dev/null || die "choose another directory with --data-dir"
+        "$dtd" --create --data-dir "$data/$i/node" > /dev/null 2>&1 || true # Its start will say why.
     done
     known_id=$((RANDOM * 32768 + RANDOM + 1))
     # The nodes' data is of this cluster id for ever: without the file they would start no more.

@@ -392,7 +392,9 @@ def test_cluster(workspace):
         page.placeholders["ADMIN-PUBLIC-KEY"] = public_key_in(page.run("key new admin.key"))
         write(page, "first.zpl", page.block("node-id = 1"))
         write(page, "later.zpl", page.block("node-id = 4"))
-        create(page, "var/lib/dongting/node", "node2", "node3")
+        create(page, "node2", "node3")
+        page.shell("cp first.zpl etc/dongting/dtd.zpl")
+        page.run("dtd --create")
         nodes = {n: member(page, n, f"--config first.zpl --data-dir node{n}") for n in (2, 3)}
         member(page, 1, "--config first.zpl --zone eu-1a")
         page.wait("dtctl -e ipc://var/lib/dongting/node/admin.sock catalog show")

@@ -17,7 +17,7 @@ def lose_disk(node):
 
 def waits(node, words):
     node.wait_log(f"waits for the other nodes.*{words}", node.log_start)
-    check(not os.path.exists(node.data_dir), "a node that waits writes nothing")
+    check(not os.path.exists(f"{node.data_dir}/identity"), "a node that waits writes nothing")
 
 
 def readiness(node):

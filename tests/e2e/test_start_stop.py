@@ -128,6 +128,8 @@ def test_the_first_node_of_a_cluster_does_not_wait_for_the_others(workspace):
 replicate = 127.0.0.1:{here}
 members = 1=127.0.0.1:{here},127.0.0.1:{port}, 2=127.0.0.1:{there},127.0.0.1:{there + 1}
 """)
+    check("dtd --create" in start(workspace, port, "--config", config, code=1).err, "not by itself")
+    lib.run([workspace.program("dtd"), "--create", "--data-dir", f"{workspace.path}/data/node"])
     try:
         ran = start(workspace, port, "--config", config)
         check("takes part in its cluster" in ran.text, ran.text)
