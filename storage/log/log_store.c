@@ -89,9 +89,9 @@ static void s_fit (log_store_t *self, uint64_t bytes)
 {
     while (!s_takes (self->least_bytes, bytes)) {
         uint64_t more = (uint64_t) self->least_bytes * GROWTH;
-        dt_assert (self->least_bytes < self->segment_bytes_max); // append looked
-        self->least_bytes =
-            more < self->segment_bytes_max ? (uint32_t) more : self->segment_bytes_max;
+        // A leader with a higher segment-size may send an entry that needs a longer file.
+        const bool stops = self->least_bytes < self->segment_bytes_max && more > self->segment_bytes_max;
+        self->least_bytes = stops ? self->segment_bytes_max : (uint32_t) more;
     }
     if (self->segment_bytes < self->least_bytes) {
         self->segment_bytes = self->least_bytes;
@@ -270,7 +270,6 @@ int log_store_append (log_store_t *self, const log_batch_t *batch, uint64_t firs
     if (self->failed) {
         return self->failed;
     }
-    uint32_t payload_max = log_store_payload_bytes_max (self);
     uint64_t bytes = 0;
     uint64_t term = self->last_term;
     const log_entry_t *entry = log_batch_entry (batch, first);
@@ -280,10 +279,7 @@ int log_store_append (log_store_t *self, const log_batch_t *batch, uint64_t firs
         dt_assert (entry->term > 0);
         dt_assert (entry->type <= LOG_ENTRY_TYPE_LAST);
         term = entry->term;
-        if (entry->payload_bytes > payload_max) {
-            dt_log_error (self->env, "log",
-                          "an entry does not fit into a log file; give this node the same "
-                          "segment-size as the others, and restart it");
+        if (entry->payload_bytes > LOG_ENTRY_PAYLOAD_BYTES_MAX) {
             return DT_ERR_TOO_BIG;
         }
         bytes += log_record_bytes (entry->payload_bytes);

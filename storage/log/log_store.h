@@ -132,7 +132,7 @@ void log_store_close (log_store_t **self_p);
 
 // Encode entries first .. last of a batch into the write buffer. first must be the next index
 // (asserted). No I/O, never suspends; the batch is not kept. All or nothing.
-// DT_ERR_TOO_BIG: an entry is over log_store_payload_bytes_max. DT_ERR_DISK_FAILED.
+// DT_ERR_TOO_BIG: an entry is over LOG_ENTRY_PAYLOAD_BYTES_MAX. DT_ERR_DISK_FAILED.
 int log_store_append (log_store_t *self, const log_batch_t *batch, uint64_t first, uint64_t last);
 
 // The longest payload one entry may have in this store.

@@ -313,7 +313,7 @@ END_TEST
 START_TEST (too_big_entry_refuses_the_whole_batch)
 {
     log_harness_open (&h);
-    uint32_t max = log_store_payload_bytes_max (h.store);
+    uint32_t max = LOG_ENTRY_PAYLOAD_BYTES_MAX;
     uint8_t *payload = calloc (1, max + 1);
     log_batch_t *batch = log_batch_new (2);
     batch->entries[0] = (log_entry_t){.index = 1, .term = 1};

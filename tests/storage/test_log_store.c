@@ -125,6 +125,20 @@ START_TEST (a_young_log_takes_much_at_once_in_few_segments)
 }
 END_TEST
 
+START_TEST (an_entry_from_a_node_with_longer_segments_gets_a_longer_one)
+{
+    h.options.segment_bytes = 64 * 1024;
+    log_harness_open (&h);
+    log_harness_append (&h, 10, 1, 300);
+    log_harness_append (&h, 2, 1, 1024 * 1024);
+    log_harness_append (&h, 10, 1, 300);
+    log_harness_flush (&h);
+    log_harness_close (&h);
+    log_harness_open (&h);
+    log_harness_verify (&h);
+}
+END_TEST
+
 START_TEST (a_long_entry_fits_into_a_young_log)
 {
     h.options.segment_bytes = 1024 * 1024;
@@ -612,6 +626,7 @@ int main (void)
     tcase_add_test (tcase, segments_that_last_are_as_long_as_those_before_until_there_are_many);
     tcase_add_test (tcase, a_young_log_takes_much_at_once_in_few_segments);
     tcase_add_test (tcase, a_long_entry_fits_into_a_young_log);
+    tcase_add_test (tcase, an_entry_from_a_node_with_longer_segments_gets_a_longer_one);
     tcase_add_test (tcase, suffix_is_replaced_inside_a_segment);
     tcase_add_test (tcase, suffix_of_many_segments_goes_and_frees_their_files);
     tcase_add_test (tcase, whole_log_may_be_truncated);
