@@ -94,6 +94,8 @@
        "the vote of a node that came with an empty directory counts")                              \
     X (REJOINS_AS_ITSELF, "rejoins-as-itself", "a node that lost its disk keeps its id")           \
     X (LEASE_WITHOUT_GUARD, "lease-without-guard", "a lease lasts as long as a promise")           \
+    X (LEASE_OF_OWN_TIMEOUT, "lease-of-own-timeout",                                               \
+       "a leader assumes that its followers have its election timeout")                            \
     X (REMOVED_FORGOTTEN, "removed-forgotten",                                                     \
        "the catalog of groups forgets those that were removed")                                    \
     X (CONFIG_NOT_ROLLED_BACK, "config-not-rolled-back",                                           \

@@ -45,6 +45,9 @@ static void s_defaults (raft_core_options_t *options)
     if (options->catch_up_entries == 0) {
         options->catch_up_entries = 5000;
     }
+    if (options->lease_max_ms == 0) {
+        options->lease_max_ms = 1000;
+    }
     if (options->payload_bytes_max == 0) {
         options->payload_bytes_max = LOG_ENTRY_PAYLOAD_BYTES_MAX;
     }
@@ -267,9 +270,9 @@ int64_t raft_core_promise_ns (const raft_core_t *self)
     return (int64_t) self->options.election_timeout_ms * 1000000;
 }
 
-int64_t raft_core_promise_slow_ns (const raft_core_t *self)
+int64_t raft_core_slow_ns (const raft_core_t *self, int64_t span_ns)
 {
-    return raft_core_promise_ns (self) / 1000 * (1000 + self->options.clock_drift_permille) +
+    return span_ns / 1000 * (1000 + self->options.clock_drift_permille) +
            (int64_t) self->options.lease_guard_ms * 1000000;
 }
 

@@ -75,6 +75,7 @@ typedef struct {
     group_settings_t presets;     // as this node is set, for a group that says nothing else
     uint32_t clock_drift_permille;   // most that two clocks' rates differ; 0: 10 [LEASE-1]
     uint32_t clock_window_ms;        // clocks are compared over at least so long; 0: 60 000
+    uint16_t lease_max_ms;           // The same on all nodes, so only tests set it; 0: 1000.
     uint32_t lease_guard_ms;         // taken off every lease; 0: 5
     uint32_t level;                  // what this node can apply; 0: DT_LEVEL
     uint32_t node_level;             // The highest of the node's other groups; 0 if it has none.

@@ -373,10 +373,14 @@ void raft_election_start (raft_core_t *self, const raft_event_t *event, raft_eff
     }
     self->turns_ns = self->options.opened_ns ? self->options.opened_ns : self->now_ns;
     if (!self->options.is_new) { // else nobody was promised anything yet
+        // Its last life may have had a longer election timeout [LEASE-7].
+        const int64_t lease_ns = (int64_t) self->options.lease_max_ms * 1000000;
+        const int64_t own_ns = raft_core_promise_ns (self);
+        const int64_t promised_ns = own_ns > lease_ns ? own_ns : lease_ns;
         if (!dt_planted (DT_PLANTED_RESTART_FORGETS_PROMISE)) {
-            self->bound_until_ns = self->turns_ns + raft_core_promise_slow_ns (self);
+            self->bound_until_ns = self->turns_ns + raft_core_slow_ns (self, promised_ns);
         }
-        self->turns_ns += raft_core_promise_ns (self);
+        self->turns_ns += promised_ns;
     }
     self->election_ns = s_draw_turn_ns (self);
 }

@@ -327,6 +327,7 @@ void raft_follow_settle (raft_core_t *self, raft_effects_t *effects)
     reply->disk_room = raft_room_on_disk (self);
     reply->memory_room = self->memory_room;
     reply->clock_ns = raft_clock_shows_ns (self);
+    reply->promise_ms = raft_lease_offer_ms (self);
     reply->asleep = self->sleep.asleep;
     reply->level = self->options.level;
     reply->mark = self->astray.marks[0];

@@ -119,6 +119,7 @@ typedef struct {
     raft_index_t next;        // first entry not sent yet
     raft_index_t commit_told; // highest commit index sent
     uint64_t round_acked;     // highest round it confirmed
+    uint16_t promise_ms;      // How long a lease may rest on that round [LEASE-7].
     int64_t heard_ns;         // last reply of this term; INT64_MIN: none
     int64_t fit_ns;           // last one of them that came with a disk that works
     int64_t retry_ns;         // PROBE: not sent again before; SNAPSHOT: not tried before
@@ -446,8 +447,10 @@ void raft_core_fail (raft_core_t *self, int rc, const char *why, raft_effects_t 
 int raft_core_failed_rc (const raft_core_t *self);
 // The shortest election timeout: what a follower promises a leader.
 int64_t raft_core_promise_ns (const raft_core_t *self);
-// A promise as long as it may last by a clock that is slow [LEASE-3].
-int64_t raft_core_promise_slow_ns (const raft_core_t *self);
+// A span as long as it may last by a clock that is slow [LEASE-3].
+int64_t raft_core_slow_ns (const raft_core_t *self, int64_t span_ns);
+// How long this node lets a lease rest on its answer, or its own lease last [LEASE-7].
+uint16_t raft_lease_offer_ms (const raft_core_t *self);
 
 // raft_election.c
 raft_handler_fn raft_election_start;

@@ -5,6 +5,8 @@
 // another for an election timeout from its own receipt on. So when a quorum has confirmed round r,
 // nobody else leads before begin (r) + timeout, by any clock that does not drift more than assumed
 // [LEASE-1]; raft_clock.c sees to that.
+//
+// Nodes may have different election timeouts, so each answer says how long its promise is [LEASE-7].
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
@@ -28,20 +30,21 @@ void raft_lease_begin_round (raft_core_t *self)
 
 // One number of each voter, as a quorum sees them: the highest that a majority reaches.
 static uint64_t s_quorum (const raft_core_t *self, uint64_t own,
-                          uint64_t (*of) (const raft_peer_t *peer))
+                          uint64_t (*of) (const raft_core_t *self, const raft_peer_t *peer))
 {
     raft_match_t numbers[2 * RAFT_CONFIG_NODES_MAX + 1];
     uint32_t count = 0;
     numbers[count++] = (raft_match_t){.id = self->options.node_id, .match = own};
     for (uint32_t i = 0; i < self->lead.peers_count; i++) {
         const raft_peer_t *peer = &self->lead.peers[i];
-        numbers[count++] = (raft_match_t){.id = peer->id, .match = of (peer)};
+        numbers[count++] = (raft_match_t){.id = peer->id, .match = of (self, peer)};
     }
     return raft_quorum_match (raft_core_config_now (self), numbers, count);
 }
 
-static uint64_t s_round_of (const raft_peer_t *peer)
+static uint64_t s_round_of (const raft_core_t *self, const raft_peer_t *peer)
 {
+    (void) self;
     return peer->round_acked;
 }
 
@@ -50,14 +53,49 @@ uint64_t raft_lease_confirmed (const raft_core_t *self)
     return s_quorum (self, self->lead.round, s_round_of);
 }
 
-// A promise kept by a clock that runs fast may end before the lease does [LEASE-5].
-static uint64_t s_lease_round_of (const raft_peer_t *peer)
+uint16_t raft_lease_offer_ms (const raft_core_t *self)
 {
-    return peer->clock.off ? 0 : peer->round_acked;
+    const raft_core_options_t *options = &self->options;
+    if (self->settings.values[GROUP_SETTING_READ_LEASE] == GROUP_READ_LEASE_NO) {
+        return 0;
+    }
+    return options->election_timeout_ms < options->lease_max_ms
+               ? (uint16_t) options->election_timeout_ms
+               : options->lease_max_ms;
 }
 
-static uint64_t s_has_clock (const raft_peer_t *peer)
+// Until when a lease may rest on a promise that was made for this round; 0: not at all.
+static uint64_t s_kept_until (const raft_core_t *self, uint64_t round, uint16_t promise_ms)
 {
+    const raft_lead_t *lead = &self->lead;
+    if (promise_ms == 0 || round == 0 || round < lead->lease_round ||
+        round + RAFT_ROUNDS_KEPT <= lead->round) {
+        return 0;
+    }
+    int64_t drift = dt_planted (DT_PLANTED_LEASE_WITHOUT_DRIFT)
+                        ? 0
+                        : (int64_t) self->options.clock_drift_permille;
+    int64_t promise = (int64_t) promise_ms * 1000 * (1000 - drift);
+    bool guarded = drift && !dt_planted (DT_PLANTED_LEASE_WITHOUT_GUARD);
+    int64_t guard = guarded ? (int64_t) self->options.lease_guard_ms * 1000000 : 0;
+    int64_t until_ns = lead->round_ns[round % RAFT_ROUNDS_KEPT] + promise - guard;
+    return until_ns > 0 ? (uint64_t) until_ns : 0;
+}
+
+// A promise kept by a clock that runs fast may end before the lease does [LEASE-5].
+static uint64_t s_promised_until (const raft_core_t *self, const raft_peer_t *peer)
+{
+    const uint16_t own_ms = raft_lease_offer_ms (self);
+    const bool is_shorter =
+        peer->promise_ms < own_ms && !dt_planted (DT_PLANTED_LEASE_OF_OWN_TIMEOUT);
+    return peer->clock.off
+               ? 0
+               : s_kept_until (self, peer->round_acked, is_shorter ? peer->promise_ms : own_ms);
+}
+
+static uint64_t s_has_clock (const raft_core_t *self, const raft_peer_t *peer)
+{
+    (void) self;
     return !peer->clock.off;
 }
 
@@ -79,17 +117,9 @@ int64_t raft_lease_until_ns (const raft_core_t *self)
     if (self->sleep.asleep) {
         return INT64_MIN;
     }
-    uint64_t round = s_quorum (self, lead->round, s_lease_round_of);
-    if (round == 0 || round < lead->lease_round || round + RAFT_ROUNDS_KEPT <= lead->round) {
-        return INT64_MIN;
-    }
-    int64_t drift = dt_planted (DT_PLANTED_LEASE_WITHOUT_DRIFT)
-                        ? 0
-                        : (int64_t) self->options.clock_drift_permille;
-    int64_t promise = raft_core_promise_ns (self) / 1000 * (1000 - drift);
-    bool guarded = drift && !dt_planted (DT_PLANTED_LEASE_WITHOUT_GUARD);
-    int64_t guard = guarded ? (int64_t) self->options.lease_guard_ms * 1000000 : 0;
-    return lead->round_ns[round % RAFT_ROUNDS_KEPT] + promise - guard;
+    const uint64_t own = s_kept_until (self, lead->round, raft_lease_offer_ms (self));
+    const uint64_t until_ns = s_quorum (self, own, s_promised_until);
+    return until_ns > 0 ? (int64_t) until_ns : INT64_MIN;
 }
 
 bool raft_lease_holds (const raft_core_t *self)
@@ -97,8 +127,9 @@ bool raft_lease_holds (const raft_core_t *self)
     return raft_core_is_alone (self) || self->now_ns < raft_lease_until_ns (self);
 }
 
-static uint64_t s_heard_of (const raft_peer_t *peer)
+static uint64_t s_heard_of (const raft_core_t *self, const raft_peer_t *peer)
 {
+    (void) self;
     return peer->fit_ns > 0 ? (uint64_t) peer->fit_ns : 0;
 }
 
@@ -109,8 +140,9 @@ int64_t raft_lease_quorum_heard_ns (const raft_core_t *self)
     return heard > since ? heard : since;
 }
 
-static uint64_t s_answered_of (const raft_peer_t *peer)
+static uint64_t s_answered_of (const raft_core_t *self, const raft_peer_t *peer)
 {
+    (void) self;
     return peer->heard_ns > 0 ? (uint64_t) peer->heard_ns : 0;
 }
 

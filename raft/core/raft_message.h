@@ -93,6 +93,7 @@ typedef struct {
     raft_room_t memory_room; // what its memory has room for
     raft_room_t disk_room;   // and its disk; NONE: it takes no entries
     uint64_t clock_ns;       // what its clock shows [LEASE-5]; 0: not said
+    uint16_t promise_ms;     // A lease may rest on this answer for so long [LEASE-7].
     bool is_express;         // It answers an express heartbeat.
     bool asleep;             // it sleeps
     uint32_t level;          // what it can apply (base/dt_level.h)

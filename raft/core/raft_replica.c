@@ -21,14 +21,14 @@
 #include "raft/core/raft_trace.h"
 
 enum {
-    LEASE_PERMILLE = 400, // The length of a lease, in thousandths of the election timeout.
+    LEASE_PERMILLE = 400, // The length of a lease, in thousandths of the leader's.
     RENEW_PART = 3,       // A lease is renewed when a third of it has passed.
     WINDOW_PART = 4,      // Reads are counted in windows of a quarter of a lease.
 };
 
 static int64_t s_lease_ns (const raft_core_t *self)
 {
-    return raft_core_promise_ns (self) / 1000 * LEASE_PERMILLE;
+    return (int64_t) raft_lease_offer_ms (self) * 1000 * LEASE_PERMILLE;
 }
 
 static int64_t s_guard_ns (const raft_core_t *self)

@@ -149,6 +149,7 @@ void raft_replicate_on_reply (raft_core_t *self, const raft_message_t *message,
         peer->fit_ns = self->now_ns;
         if (reply->round > peer->round_acked && reply->round <= self->lead.round) {
             peer->round_acked = reply->round;
+            peer->promise_ms = reply->promise_ms;
             bool recent = reply->round + RAFT_ROUNDS_KEPT > self->lead.round;
             self->trip_ns =
                 recent ? self->now_ns - self->lead.round_ns[reply->round % RAFT_ROUNDS_KEPT] : 0;

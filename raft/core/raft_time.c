@@ -66,7 +66,8 @@ void raft_time_note_slept (raft_core_t *self)
         return;
     }
     // The leader's node was heard until an election timeout ago, or this one would have been told.
-    int64_t led_ns = self->now_ns - self->time_heard.at_ns - raft_core_promise_slow_ns (self);
+    int64_t led_ns = self->now_ns - self->time_heard.at_ns -
+                     raft_core_slow_ns (self, raft_core_promise_ns (self));
     if (led_ns > 0) {
         int64_t least_ns = led_ns / 1000 * (1000 - self->options.clock_drift_permille);
         s_note (self, self->time_heard.cluster_ms + (uint64_t) least_ns / 1000000);

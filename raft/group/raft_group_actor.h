@@ -53,6 +53,7 @@ typedef struct {
     const raft_config_t *contacts;  // nodes to link with until the group's configuration is known;
                                     // NULL: none; outlives the actor
     uint32_t election_timeout_ms;   // see raft_core_options_t
+    uint16_t lease_max_ms;          //
     uint32_t heartbeat_ms;          //
     group_settings_t presets;       //
     // What an operation asks of those who apply it (base/dt_level.h); NULL: they all know it.

@@ -181,6 +181,7 @@ static raft_core_options_t s_options (raft_group_t *self, const log_writer_opene
     options.bootstrap = self->bootstrap;
     options.node_level = self->options.node_level ? atomic_load (self->options.node_level) : 0;
     options.election_timeout_ms = self->options.election_timeout_ms;
+    options.lease_max_ms = self->options.lease_max_ms;
     options.heartbeat_ms = self->options.heartbeat_ms;
     options.presets = self->options.presets;
     options.payload_bytes_max = opened->payload_bytes_max;

@@ -27,6 +27,7 @@ enum {
     FLAG_FULL = 16,
     MEMORY_SHIFT = 5, // two bits: raft_room_t
     DISK_SHIFT = 7,   // the same; older versions know only FLAG_FULL
+    PROMISE_SHIFT = 16, // sixteen bits
     FLAG_NO_LEASE = 1,
     FLAG_REPAIRS = 2,
     FLAG_WANTS_LEASE = 4,
@@ -213,7 +214,8 @@ static void s_encode_append_reply (const raft_append_reply_t *reply, dt_buffer_t
             (reply->disk_room == RAFT_ROOM_NONE ? FLAG_FULL : 0) |
             (reply->is_express ? FLAG_EXPRESS_REPLY : 0) |
             (uint64_t) reply->memory_room << MEMORY_SHIFT |
-            (uint64_t) reply->disk_room << DISK_SHIFT,
+            (uint64_t) reply->disk_room << DISK_SHIFT |
+            (uint64_t) reply->promise_ms << PROMISE_SHIFT,
         reply->prev_index,
         reply->runs_last,
     };
@@ -398,6 +400,7 @@ static void s_decode_append_reply (s_body_t *body, raft_append_reply_t *reply)
     reply->stalled = flags & FLAG_STALLED;
     reply->disk_room = flags & FLAG_FULL ? RAFT_ROOM_NONE : (raft_room_t) (flags >> DISK_SHIFT & 3);
     reply->memory_room = flags >> MEMORY_SHIFT & 3;
+    reply->promise_ms = (uint16_t) (flags >> PROMISE_SHIFT);
     if (reply->rejected) {
         reply->prev_index = s_number (body);
         reply->runs_last = s_number (body);

@@ -92,6 +92,7 @@ typedef struct {
     uint64_t directory_id;        // of the data directory; 0: none is told
     curve_key_t node_key;         // by which other nodes know this one; all zero: it has none
     uint32_t election_timeout_ms; // 0: 1000
+    uint16_t lease_max_ms;        // See raft_core_options_t.
     uint32_t heartbeat_ms;        // 0: a tenth of it
     group_settings_t presets;     // of groups that say nothing else
     uint64_t cluster_id;

@@ -165,6 +165,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.contacts = self->contacts;
     wanted.bootstrap = options->is_new ? group->bootstrap : NULL;
     wanted.election_timeout_ms = options->election_timeout_ms;
+    wanted.lease_max_ms = options->lease_max_ms;
     wanted.heartbeat_ms = options->heartbeat_ms;
     wanted.presets = options->presets;
     wanted.level = options->level;

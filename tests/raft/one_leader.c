@@ -110,6 +110,7 @@ void leader_reply (raft_node_id_t from, raft_append_reply_t reply)
     reply.match = reply.match ? reply.match : reply.last;
     reply.directory_id = (uint64_t) DIRECTORY + from;
     reply.level = leader.levels[from];
+    reply.promise_ms = reply.promise_ms ? reply.promise_ms : LEADER_TIMEOUT_MS;
     reply.clock_ns = (uint64_t) leader.now_ms * (leader.fast_clock[from] ? 2000000 : 1000000);
     raft_message_t *message = leader_message (from, RAFT_MESSAGE_APPEND_REPLY);
     message->append_reply = reply;

@@ -319,6 +319,7 @@ void cluster_start (cluster_t *self, cluster_node_t *node)
         .append_bytes_max = dt_random_chance (&self->seeds, 1, 3) ? 300 : 0,
         .in_flight_appends_max = dt_random_chance (&self->seeds, 1, 3) ? 2 : 0,
         .election_timeout_ms = self->scheme.timeout_ms,
+        .lease_max_ms = (uint16_t) self->scheme.timeout_ms,
         .presets = group_settings_one (GROUP_SETTING_SLEEP_AFTER, self->sleep_after_ms),
         .clock_drift_permille = self->scheme.drift_permille,
         .clock_window_ms = self->scheme.wild ? 2 * self->scheme.timeout_ms : 0,

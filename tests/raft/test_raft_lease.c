@@ -128,6 +128,21 @@ START_TEST (leader_has_no_lease_while_asleep_nor_before_a_new_round_is_confirmed
 }
 END_TEST
 
+START_TEST (lease_lasts_no_longer_than_a_quorum_has_promised) // [LEASE-7]
+{
+    leader_open ((leader_setup_t){.voters = 123});
+    leader_pass (2000, 23);
+    leader_pass (LEADER_TIMEOUT_MS / 2, 0);
+    leader_reply (2, (raft_append_reply_t){.promise_ms = 50});
+    leader_reply (3, (raft_append_reply_t){.promise_ms = 50});
+    leader_pass (50, 0);
+    ck_assert (!s_reads (RAFT_READ_LINEARIZABLE));
+    leader_reply (2, (raft_append_reply_t){.promise_ms = 500});
+    leader_pass (300, 0);
+    ck_assert (s_reads (RAFT_READ_LINEARIZABLE));
+}
+END_TEST
+
 START_TEST (read_without_a_lease_needs_a_majority_of_the_voters)
 {
     leader_open ((leader_setup_t){.voters = 12345, .observers = 6});
@@ -208,6 +223,7 @@ int main (void)
     tcase_add_test (tests, no_lease_if_the_setting_forbids_it);
     tcase_add_test (tests, lease_does_not_rest_on_a_clock_that_is_off);
     tcase_add_test (tests, leader_has_no_lease_while_asleep_nor_before_a_new_round_is_confirmed);
+    tcase_add_test (tests, lease_lasts_no_longer_than_a_quorum_has_promised);
     tcase_add_test (tests, read_without_a_lease_needs_a_majority_of_the_voters);
     tcase_add_test (tests, leader_steps_down_after_a_timeout_without_a_majority);
     tcase_add_test (tests, peers_whose_disks_stall_do_not_keep_a_leader);

@@ -425,6 +425,7 @@ static void s_ack (raft_node_id_t from, raft_append_reply_t reply)
     reply.round = reply.round ? reply.round : last_round;
     reply.directory_id = reply.directory_id ? reply.directory_id : (uint64_t) DIRECTORY + from;
     reply.last = reply.match;
+    reply.promise_ms = TIMEOUT_MS;
     message->append_reply = reply;
     s_hear (message);
 }
