@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/client/dt_client_lock.h"
 
 // The sequence number, the digest, and the mark. All values have this length, so a client that has its
@@ -79,6 +80,19 @@ dt_txn_t *txn_marker_end (const txn_marker_t *self, const txn_mark_t *mark)
     dt_txn_t *txn = dt_txn_new ();
     dt_txn_if_value (txn, s_path (self), dt_text (before.text));
     s_put (self, &after, txn);
+    return txn;
+}
+
+dt_txn_t *txn_marker_void (dt_bytes_t path, dt_bytes_t value)
+{
+    s_value_t voided = {0};
+    dt_assert (txn_marker_is_value (value));
+    memcpy (voided.text, value.data, value.bytes);
+    memset (voided.text + (value.bytes > TXN_DIGEST_DIGITS ? DIGEST_AT : 0), '0',
+            TXN_DIGEST_DIGITS);
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_if_value (txn, path, value);
+    dt_txn_put (txn, path, dt_text (voided.text), DT_KEEP_TTL);
     return txn;
 }
 

@@ -47,6 +47,10 @@ dt_txn_t *txn_marker_seal (const txn_marker_t *self, txn_mark_t mark);
 // Replace this request's TXN_MARK_BEGUN. If `mark` is NULL, its number becomes free again.
 dt_txn_t *txn_marker_end (const txn_marker_t *self, const txn_mark_t *mark);
 
+// If the marker, with or without a number, still has this value, make it match no request. It keeps its
+// number and its expiry.
+dt_txn_t *txn_marker_void (dt_bytes_t path, dt_bytes_t value);
+
 typedef enum {
     TXN_NUMBER_FREE,
     TXN_NUMBER_OWN,   // By a copy of this request. *mark is its outcome.

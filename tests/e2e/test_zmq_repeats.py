@@ -378,18 +378,24 @@ def test_a_marker_survives_a_snapshot_and_a_restart(workspace):
     check_equal(node.ctl("get", "app.n").lines, ["1"])
 
 
-def test_a_restore_warns_of_markers_and_lowers_no_number(workspace):
+def test_a_write_that_a_restore_undoes_is_not_called_done(workspace):
     node, _, plain = start(workspace)
-    for number, markers in enumerate(["app/data/clients", "app/once", "once"]):
+    for number, markers in enumerate(["app/data/clients", "app/once", "elsewhere"]):
         client, backup = Numbered(node, markers), f"{workspace.path}/backup{number}"
         client(200, "POST transaction", {"then": [{"do": "increment", "path": "app/data/n"}]})
+        saved = Numbered(node, markers)
+        saved(200, "POST transaction", {"then": [{"do": "increment", "path": "app/data/n"}]})
         node.ctl("backup", "save", backup)
+        once = {"once": f"{markers}/{number}", "then": [{"do": "increment", "path": "app/data/n"}]}
+        plain(200, "POST transaction", once)
         abandoned = client.encode("PUT keys/app/data/n", "7")
         client(204, "PUT keys/app/data/n", "8")
-        said = node.ctl("backup", "restore", backup, "app.data", "--yes").err
-        check(f"{client.marker.replace('/', '.')} and other markers" in said, said)
+        node.ctl("backup", "restore", backup, "app.data", "--yes")
+        client.again(409)
+        plain(409, "POST transaction", once)
+        saved.again(200)
         client.again(409, abandoned)
-        plain(204, f"DELETE keys/{client.marker}")
+        client(204, "PUT keys/app/data/n", "9")
 
 
 def test_the_guides_client_does_not_wait_for_a_node_that_has_gone(workspace):

@@ -162,9 +162,11 @@ static void s_answer_found (console_call_t *call, s_found_t found)
         console_error_field (call, "text",
                              json_string ("the sequence number has already been used"));
         console_error_field (call, "outcome", json_string ("unknown"));
-        console_refuse (call, 409, DT_OUT_OF_SEQUENCE,
-                        "another request has used this sequence number or a later one; give each "
-                        "client its own marker, send one write at a time, and repeat it unchanged");
+        console_refuse (
+            call, 409, DT_OUT_OF_SEQUENCE,
+            "another request has used this sequence number or a later one, or a restore "
+            "may have undone this one; give each client its own marker, send one write "
+            "at a time, and repeat it unchanged");
     } else if (mark.kind == TXN_MARK_BEGUN) {
         console_error_field (call, "outcome", json_string ("unknown"));
         console_refuse (call, 504, DT_OUTCOME_UNKNOWN,

@@ -51,5 +51,4 @@ void restore_deinit (restore_t *self)
     free (self->parts);
     free (self->items);
     dt_buffer_deinit (&self->path);
-    dt_buffer_deinit (&self->marker);
 }

@@ -88,8 +88,7 @@ typedef struct {
     uint64_t left_out; // Saved keys and topics that something in the cluster is in the way of.
     bool
         is_incomplete; // A key, group, topic or feed's source is left out, or a removal, as a note has said.
-    dt_buffer_t path;   // For restore_step_path.
-    dt_buffer_t marker; // The path of a marker of `once` in the cluster, if one was seen.
+    dt_buffer_t path; // For restore_step_path.
 } restore_t;
 
 // Compare the backup with the cluster, and fill `parts` and `items`. This changes nothing.

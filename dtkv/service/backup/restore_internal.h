@@ -63,9 +63,8 @@ void restore_mounts_plan (restore_t *self);
 // Carry that out, after all parts have been written. A refusal only makes the restore incomplete.
 int restore_mounts_remove (restore_t *self);
 
-// Note an item of the cluster if it is a marker of `once`; and warn of markers after the planning.
-void restore_markers_see (restore_t *self, dt_bytes_t directory, const dt_list_item_t *item);
-void restore_markers_tell (restore_t *self);
+// Keep the markers of `once` from reporting as done the writes that the restore undoes.
+int restore_markers_void (restore_t *self);
 
 // Warn of the quotas, kept versions and voters that a piece had in the backup, and lacks now.
 void restore_settings_tell (restore_t *self, const restore_piece_t *piece);

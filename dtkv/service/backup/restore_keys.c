@@ -39,7 +39,6 @@ static int s_compare (restore_t *self, restore_part_t *part)
         while (!(rc = restore_interruption (self)) &&
                (code = dt_list_next (list, &item)) == DT_SUCCESS) {
             restore_plan_take (&part->plan, item.name, &item.node);
-            restore_markers_see (self, to, &item);
         }
         rc =
             rc || dt_list_done (list) ? rc : caller->fail (caller, to, code, dt_list_result (list));
@@ -433,7 +432,8 @@ static int s_write_together (restore_t *self, bool *is_done)
 int restore_write_keys (restore_t *self)
 {
     bool is_done = false;
-    int rc = self->parts_count > 1 ? s_write_together (self, &is_done) : 0;
+    int rc = restore_markers_void (self);
+    rc = rc == 0 && self->parts_count > 1 ? s_write_together (self, &is_done) : rc;
     for (size_t i = 0; rc == 0 && !is_done && i < self->parts_count; i++) {
         rc = s_write_part (self, &self->parts[i]);
     }

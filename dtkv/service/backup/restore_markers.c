@@ -1,50 +1,96 @@
-// Warns of the markers of `once`. They are temporary keys, so a restore neither removes them nor lowers
-// their numbers, and they go on saying that a write has happened.
+// The markers of `once` are temporary keys, so a restore neither removes them nor lowers their numbers.
+// A marker does not say which keys its write has changed. So each one that is newer than the backup loses
+// its digest: a repetition is then neither called done nor applied twice, but refused.
 
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/service/backup/restore_internal.h"
 #include "dtkv/service/txn_marker.h"
+#include "transport/protocol/protocol_index.h"
 
-void restore_markers_see (restore_t *self, dt_bytes_t directory, const dt_list_item_t *item)
+// The index alone may be of another group, and the time alone of a clock that is wrong.
+static bool s_is_saved (const backup_manifest_t *manifest, const dt_node_t *marker)
 {
-    if (self->marker.bytes == 0 && item->node.flags & DT_NODE_TEMPORARY &&
-        txn_marker_is_value (item->node.value)) {
-        restore_join (&self->marker, directory, item->name);
+    bool is_saved = false;
+    for (size_t i = 0; i < manifest->groups_count; i++) {
+        const uint64_t last = manifest->groups[i].index + manifest->groups[i].index_offset;
+        const uint64_t index = marker->meta.modify_index;
+        is_saved |= index <= last && !protocol_index_is_far (index, last);
     }
+    return is_saved &&
+           (manifest->started_ms == 0 || marker->meta.modify_time_ms < manifest->started_ms);
 }
 
-// The manual keeps markers in directories that are named `once`.
-static void s_look_in (restore_t *self, dt_bytes_t parent)
+// A marker that has changed or gone since it was listed is left alone, as is one of another team.
+static int s_void (restore_t *self, dt_bytes_t directory, const dt_list_item_t *item)
 {
-    enum { SAMPLE = 16 };
-    dt_buffer_t path = {0};
-    restore_join (&path, parent, dt_text ("once"));
-    const dt_call_options_t options = self->caller->options (self->caller, DT_RECURSIVE);
-    dt_list_t *list =
-        client_list_open (self->caller->client, restore_bytes (&path), SAMPLE, &options);
+    restore_join (&self->path, directory, item->name);
+    const dt_bytes_t path = restore_bytes (&self->path);
+    dt_txn_t *txn = txn_marker_void (path, item->node.value);
+    const dt_call_options_t options = self->caller->write_options (self->caller);
+    dt_result_t *result = NULL;
+    const int code = dt_client_transaction (self->caller->client, txn, &options, &result);
+    dt_txn_destroy (&txn);
+    if (code != DT_SUCCESS && code != DT_DENIED) {
+        return service_fail_free (self->caller, path, code, &result);
+    }
+    dt_result_free (&result);
+    return 0;
+}
+
+// *is_whole: the directory could be listed to its end.
+static int s_void_below (restore_t *self, dt_bytes_t directory, bool *is_whole)
+{
+    const backup_manifest_t *manifest = backup_reader_manifest (self->reader);
+    const dt_call_options_t options = self->caller->options (self->caller, DT_RECURSIVE | DT_META);
+    dt_list_t *list = client_list_open (self->caller->client, directory, 0, &options);
     dt_list_item_t item;
-    for (int i = 0; i < SAMPLE && dt_list_next (list, &item) == DT_SUCCESS; i++) {
-        restore_markers_see (self, restore_bytes (&path), &item);
-    }
-    dt_list_close (&list);
-    dt_buffer_deinit (&path);
-}
-
-void restore_markers_tell (restore_t *self)
-{
-    if (self->created + self->set + self->removed + self->replaced == 0) {
-        return;
-    }
-    for (size_t end = 0; end < self->to.bytes && self->marker.bytes == 0; end++) {
-        if (end == 0 || ((const char *) self->to.data)[end] == '.') {
-            s_look_in (self, dt_bytes (self->to.data, end));
+    int rc = 0;
+    while (rc == 0 && !(rc = restore_interruption (self)) &&
+           dt_list_next (list, &item) == DT_SUCCESS) {
+        if (item.node.flags & DT_NODE_TEMPORARY && txn_marker_is_value (item.node.value) &&
+            !s_is_saved (manifest, &item.node)) {
+            dt_buffer_clear (&self->path);
+            rc = s_void (self, directory, &item);
         }
     }
-    if (self->marker.bytes > 0) {
-        service_note_at (
-            self->caller, restore_bytes (&self->marker),
-            "and other markers of `once` stay as they are. If a program repeats a write "
-            "that this restore undoes, it is told that the write has happened. To make "
-            "that write again, give it a new marker or sequence number");
+    *is_whole = dt_list_done (list);
+    dt_list_close (&list);
+    return rc;
+}
+
+// The manual keeps the markers of `shop` in `once` or in `once.shop`.
+static int s_void_beside (restore_t *self, size_t parent_bytes, size_t name_bytes)
+{
+    const char *to = self->to.data;
+    dt_buffer_t path = {0};
+    dt_buffer_printf (&path, "%.*sonce", (int) parent_bytes, to);
+    bool is_whole = false;
+    int rc = s_void_below (self, restore_bytes (&path), &is_whole);
+    if (rc == 0 && !is_whole) {
+        dt_buffer_printf (&path, ".%.*s", (int) name_bytes, to + parent_bytes);
+        rc = s_void_below (self, restore_bytes (&path), &is_whole);
     }
+    dt_buffer_deinit (&path);
+    return rc;
+}
+
+int restore_markers_void (restore_t *self)
+{
+    if (self->created + self->set + self->removed + self->replaced == 0) {
+        return 0;
+    }
+    bool is_whole = false;
+    int rc = s_void_below (self, dt_text (""), &is_whole);
+    if (rc != 0 || is_whole) {
+        return rc;
+    }
+    // The caller may not list the whole tree, or one of its groups is down.
+    const char *to = self->to.data;
+    for (size_t start = 0, end = 0; rc == 0 && end < self->to.bytes; end++) {
+        if (end + 1 == self->to.bytes || to[end + 1] == '.') {
+            rc = s_void_beside (self, start, end + 1 - start);
+            start = end + 2;
+        }
+    }
+    return rc ? rc : s_void_below (self, self->to, &is_whole);
 }

@@ -616,7 +616,6 @@ int restore_plan (restore_t *self)
         restore_mounts_plan (self);
         s_tell_left (&job);
         restore_obstacles_tell (self);
-        restore_markers_tell (self);
     }
     free (job.pieces);
     dtkv_store_destroy (&job.store);
