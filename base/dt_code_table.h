@@ -74,7 +74,7 @@
     X (SESSION_WINDOW_FULL, 33, "too many unacknowledged writes in the session", ERROR, 500,       \
        TOO_MANY_REQUESTS, OBJECTS, "")                                                             \
     X (TOO_MANY_SESSIONS, 34, "too many sessions", LIMIT, 503, TOO_MANY_LEASES, NEVER,             \
-       "raise the nodes' sessions-max setting to allow more sessions")                             \
+       "raise the limit with dtctl group set GROUP sessions-max=N")                                \
     X (INVALID_CURSOR, 35, "invalid list cursor", ERROR, 400, REFUSED, NEVER, "")                  \
     X (NOT_A_COUNTER, 36, "the value is not a counter, or would go out of range", PRECONDITION,    \
        409, REFUSED, NEVER, "")                                                                    \

@@ -149,6 +149,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     self->store->applied_index = self->header.applied_index;
     self->store->history.floor = self->store->history_start = self->header.applied_index;
     self->store->tree.forgotten = self->header.forgotten;
+    self->store->restored_ms = self->header.restored_ms;
     self->store->cluster_time_ms = self->header.cluster_time_ms;
     dtkv_store_agree (self->store, &self->header.agreed);
     self->header_read = true;

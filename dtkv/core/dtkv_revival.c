@@ -1,4 +1,4 @@
-// What the first entry of a revival does to the store (ADR 0068).
+// What the first entry of a revival or after a restore does to the store (ADR 0067, 0068).
 //
 // The lost replicas may have gone on for any time, and nobody knows which indexes they gave out. The
 // index therefore leaps. Tokens, versions and the ids of sessions and topics are all indexes.
@@ -6,19 +6,7 @@
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/dtkv_void.h"
 #include "raft/core/raft_types.h"
-
-// These decide results, so they are a part of the state machine.
-#define LEAP           UINT64_C (1000000000000) // A million writes a second reach it in 11 days.
-#define EPOCH_MS       UINT64_C (1577836800000) // The beginning of 2020.
-#define TIME_INDEX_MAX (UINT64_C (1) << 51)     // With all leaps, JavaScript still counts exactly.
-
-// The microseconds since the epoch. This orders two revivals that know nothing of each other, and
-// exceeds what an unseen raise_index or the arrival of a subtree is likely to have reached.
-static uint64_t s_index_of_time (uint64_t wall_ms)
-{
-    const bool is_plausible = wall_ms > EPOCH_MS && wall_ms - EPOCH_MS < TIME_INDEX_MAX / 1000;
-    return is_plausible ? (wall_ms - EPOCH_MS) * 1000 : 0;
-}
+#include "transport/protocol/protocol_index.h"
 
 void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
 {
@@ -27,8 +15,8 @@ void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
     const uint64_t revival = raft_term_revival (entry->term);
     const uint64_t leaps = revival > tree->revivals ? revival - tree->revivals : 1;
     const uint64_t index = entry->index + tree->index_offset;
-    const uint64_t by_time = s_index_of_time (entry->wall_ms);
-    const uint64_t rise = (by_time > index ? by_time - index : 0) + leaps * LEAP;
+    const uint64_t by_time = protocol_index_of_time (entry->wall_ms);
+    const uint64_t rise = (by_time > index ? by_time - index : 0) + leaps * PROTOCOL_INDEX_LEAP;
     tree->revivals += leaps;
     tree->index_offset += rise;
     // A watcher that has seen lost writes must not resume as if it had missed nothing.
@@ -43,7 +31,27 @@ void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
     tree->access_changes++; // Other nodes may hold lost rules, which these have to replace.
 }
 
+uint64_t dtkv_store_note_restore (dtkv_store_t *self, uint64_t backup_ms)
+{
+    // An index that has never leapt must also pass that of any revival which the backup has missed.
+    const bool has_leapt = self->applied_index >= PROTOCOL_INDEX_LEAPT;
+    self->restored_ms =
+        has_leapt && backup_ms > PROTOCOL_INDEX_EPOCH_MS ? backup_ms : PROTOCOL_INDEX_EPOCH_MS;
+    return self->restored_ms;
+}
+
+void dtkv_store_leap (dtkv_store_t *self, const dt_entry_t *entry)
+{
+    const uint64_t from = protocol_index_of_time (self->restored_ms);
+    const uint64_t to = protocol_index_of_time (entry->wall_ms);
+    const uint64_t last = entry->index + self->tree.index_offset - 1;
+    self->restored_ms = 0;
+    if (to > from && last < PROTOCOL_INDEX_MAX) {
+        dtkv_store_skip (self, last, last + (to - from));
+    }
+}
+
 uint64_t dtkv_store_rules_offset (const dtkv_store_t *self)
 {
-    return self->tree.revivals * LEAP;
+    return self->tree.revivals * PROTOCOL_INDEX_LEAP;
 }

@@ -135,6 +135,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .agreed = store->agreed,
         .attached = dtkv_store_attaches (store),
         .forgotten = store->tree.forgotten,
+        .restored_ms = store->restored_ms,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,
         .nodes = dtkv_tree_nodes (&store->tree),
@@ -142,6 +143,9 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     };
     self->header.nodes += dt_planted (DT_PLANTED_SNAPSHOT_UNLOADABLE) ||
                           dt_planted (DT_PLANTED_SNAPSHOT_CHECK_IGNORED);
+    if (store->agreed.sessions_max > 0 || store->restored_ms > 0) {
+        dtkv_header_require (&self->header, DTKV_SNAPSHOT_LEVEL_13);
+    }
     DTKV_CALL (DTKV_SAVING_ORDER, format, store, &self->header);
     dt_assert (self->header.required <= DTKV_SNAPSHOT_NEWEST);
     DTKV_CALL (DTKV_SAVING_ORDER, hooks->write_head, store, &self->heads);
@@ -285,7 +289,7 @@ static bool s_next_modules (dtkv_snapshot_t *self, size_t end, dt_buffer_t *out)
         const bool is_done = !module->save || module->save (self->store, end, out);
         // Without the duty `format`, older programs would take a new kind of record for damage.
         dt_assert (out->bytes == start || out->data[start] <= DTKV_RECORD_ROW ||
-                   self->header.required > DTKV_SNAPSHOT_MANY_RATES);
+                   self->header.required > DTKV_SNAPSHOT_LEVEL_13);
         if (!is_done) {
             return false;
         }

@@ -54,6 +54,8 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     s_check_limits (&options->limits);
     dtkv_store_t *self = dt_zalloc (1, sizeof *self);
     self->limits = self->usual = options->limits;
+    self->node_sessions_max = options->node_sessions_max;
+    dtkv_store_agree_on_sessions (self, 0);
     self->limits.unknown_rights = self->usual.unknown_rights = PROTOCOL_RIGHTS_NARROW;
     dtkv_tree_init (&self->tree, options->hash_seed);
     self->tree.listener = s_announce;
@@ -283,12 +285,13 @@ static void s_tell_audit (const dtkv_store_t *self, const dt_entry_t *entry,
 {
     // What nobody asked for is not what `anyone` did.
     const bool asked = entry->type == DT_ENTRY_COMMAND && entry->operation != DTKV_RULES_COPY;
-    // The audit file follows the log, so it has positions in the log.
-    const uint64_t offset = self->tree.index_offset;
+    // Release 0.6.0 takes a line's index for its position in the log, and may return below level 13.
+    const uint64_t offset = self->agreed.has_level_13 ? 0 : self->tree.index_offset;
     dt_entry_t logged = *entry;
     logged.index = dtkv_store_log_index (self);
     const dtkv_applied_t applied = {
         .entry = &logged,
+        .index = self->applied_index - offset,
         .code = outcome->code,
         .first_index =
             outcome->repeated ? outcome->index - (outcome->index > offset ? offset : 0) : 0,
@@ -329,6 +332,9 @@ static const dt_entry_t *s_begin (dtkv_store_t *self, const dt_entry_t *entry, d
 {
     self->obstacle = RAFT_OBSTACLE_NONE;
     dt_buffer_clear (self->why);
+    if (__builtin_expect (self->restored_ms > 0, 0)) {
+        dtkv_store_leap (self, entry);
+    }
     if (__builtin_expect (entry->operation == PROTOCOL_GROUP_REVIVE, 0) &&
         entry->type == DT_ENTRY_CONFIG) {
         dtkv_store_revive (self, entry);
@@ -406,6 +412,10 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *sent, dt_buffe
         dtkv_store_pace_history (self, entry);
     }
     s_carry_out (self, entry, body, outcome);
+    if (__builtin_expect (self->tree.skips_to > 0, 0)) {
+        dtkv_store_skip (self, self->applied_index, self->tree.skips_to);
+        self->tree.skips_to = 0;
+    }
     self->applied_index = sent->index + self->tree.index_offset; // The entry may have raised it.
     DTKV_CALL_HOT (end_entry, self, entry);
     if (dtkv_has_tree &&
@@ -461,6 +471,7 @@ void dtkv_store_skip (dtkv_store_t *self, uint64_t last, uint64_t next)
     dtkv_switches_skip (&self->switches, (dtkv_skip_t){last, next});
     DTKV_CALL (DTKV_ENTRY_ORDER, hooks->skip, &self->tree, last, next);
     self->tree.index_offset += next - last;
+    self->tree.migration->is_used |= self->agreed.has_level_13; // That saves the offset.
 }
 
 void dtkv_store_foresee (const dtkv_store_t *self, const dt_coming_t *coming, size_t count)

@@ -44,6 +44,8 @@ typedef void (dtkv_migrator_fn) (void *argument, int change);
 
 typedef struct dtkv_store_options {
     dtkv_limits_t limits;       // the same on every replica; asserted to be inside the ceilings
+    // The limit on sessions below level 13, where it is the setting of each node. 0: as in `limits`.
+    uint32_t node_sessions_max;
     uint64_t hash_seed;         // secret, from env's entropy; any number
     uint64_t history_bytes_max; // of the last changes kept (dtkv_history.h), of this node only; 0:
                                 // none, and no watches
@@ -95,6 +97,14 @@ uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, ui
 
 // Follow what the members agreed on by the entry just applied.
 void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed);
+
+// The state was restored from a backup of this time. The same backup may have been restored and used
+// before, so at the next entry the index leaps by the microseconds that have passed. Returns the time
+// from which they count, which must be the same on all replicas.
+uint64_t dtkv_store_note_restore (dtkv_store_t *self, uint64_t backup_ms);
+
+// As dtkv_store_agree, for the limit on sessions alone, which is all that a store beside another machine needs.
+void dtkv_store_agree_on_sessions (dtkv_store_t *self, uint32_t sessions_max);
 
 // Tell a store that was just restored the group's feature level at the snapshot's index. A replica
 // must call this before it applies further entries.

@@ -185,12 +185,12 @@ static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t k
     }
 }
 
-// That can make the index jump too.
-static bool s_sets_versions (const dt_entry_t *entry)
+// These can make the index jump too.
+static bool s_may_skip (const dt_entry_t *entry)
 {
     uint16_t operation = entry->operation;
     dtkv_request_unguard (&operation, &(msgpack_slice_t){entry->payload, entry->payload_bytes});
-    return operation == PROTOCOL_VERSIONS_SET;
+    return operation == PROTOCOL_VERSIONS_SET || operation == PROTOCOL_MOUNT;
 }
 
 void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uint64_t key,
@@ -198,7 +198,7 @@ void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uin
 {
     dt_assert (entry->index > 0); // in an act, 0 means that no entry carried it
     dt_assert (entry->index == self->applied_index || entry->operation >= PROTOCOL_ROWS ||
-               entry->operation == PROTOCOL_RAISE_INDEX || s_sets_versions (entry));
+               entry->operation == PROTOCOL_RAISE_INDEX || s_may_skip (entry));
     if ((!self->tree.audit && !self->on_act) || entry->type != DT_ENTRY_COMMAND ||
         !protocol_is (entry->operation, PROTOCOL_KIND_WRITE) || outcome->repeated ||
         outcome->code < 0 || outcome->code == DTKV_MOVED) { // The mounted group records it.

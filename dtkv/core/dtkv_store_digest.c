@@ -14,7 +14,7 @@ static uint64_t s_agreed (const dtkv_store_t *self)
                         agreed->value_bytes_max,
                         agreed->depth_max,
                         agreed->batch_items_max,
-                        0};
+                        agreed->sessions_max};
     return dtkv_agreed_is_empty (agreed)
                ? 0
                : dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0);

@@ -37,6 +37,14 @@ static void s_follow_level (dtkv_store_t *self)
     DTKV_CALL (DTKV_ENTRY_ORDER, hooks->follow_level, self);
 }
 
+void dtkv_store_agree_on_sessions (dtkv_store_t *self, uint32_t sessions_max)
+{
+    const uint32_t of_node = self->agreed.has_level_13 ? 0 : self->node_sessions_max;
+    self->agreed.sessions_max = sessions_max;
+    self->limits.sessions_max =
+        s_either (sessions_max, s_either (of_node, self->usual.sessions_max));
+}
+
 void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
 {
     const bool quotas = self->agreed.quotas || agreed->quotas;
@@ -49,11 +57,14 @@ void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
     limits->depth_max = s_either (agreed->depth_max, usual->depth_max);
     limits->batch_items_max = s_either (agreed->batch_items_max, usual->batch_items_max);
     limits->transaction_ms_max = agreed->transaction_ms_max;
+    dtkv_store_agree_on_sessions (self, agreed->sessions_max);
     s_follow_level (self);
 }
 
 void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
 {
+    self->agreed.has_level_13 = level >= DT_LEVEL_SAFE_DEFAULTS;
+    dtkv_store_agree_on_sessions (self, self->agreed.sessions_max);
     if (self->command) { // Beside an application's machine, no earlier level has changed anything.
         self->tree.has_shares = level >= DT_LEVEL_CORRECTIONS;
         return;
@@ -68,7 +79,6 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
     self->agreed.has_timer_turns = level >= DT_LEVEL_TIMER_TURNS;
     self->agreed.has_many_rates = level >= DT_LEVEL_MANY_RATES;
     self->agreed.carries_marks = level >= DT_LEVEL_INHERITED_MARKS;
-    self->agreed.has_level_13 = level >= DT_LEVEL_SAFE_DEFAULTS;
     s_follow_level (self);
 }
 

@@ -24,6 +24,8 @@ typedef struct {
 struct dtkv_store {
     dtkv_limits_t limits; // in force
     dtkv_limits_t usual;  // where nothing was agreed on
+    uint64_t restored_ms; // See dtkv_store_note_restore; 0 once the index has leapt.
+    uint32_t node_sessions_max; // As in dtkv_store_options_t.
     dtkv_agreed_t agreed;
     dtkv_tree_t tree;
     dtkv_sessions_t sessions;
@@ -88,6 +90,9 @@ void dtkv_store_finish_history (dtkv_store_t *self, const dt_entry_t *entry);
 
 // Make the index jump from `last` to `next`, past indexes of other groups.
 void dtkv_store_skip (dtkv_store_t *self, uint64_t last, uint64_t next);
+
+// Call this before the first entry after a restore.
+void dtkv_store_leap (dtkv_store_t *self, const dt_entry_t *entry);
 
 // Whether the entry that is being applied will end with dtkv_store_review, as far as it is known.
 static inline bool dtkv_store_will_review (const dtkv_store_t *self)

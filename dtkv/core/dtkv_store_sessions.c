@@ -204,7 +204,7 @@ static int s_judge_guest (dtkv_store_t *self, dtkv_guest_t *guest)
         self->limits.sessions_max) {
         return dtkv_refuse (self->why, DTKV_TOO_MANY_SESSIONS,
                             "group %" PRIu32 ", which holds the path, has too many sessions; close "
-                            "some there, or raise sessions-max",
+                            "some there, or raise its sessions-max",
                             self->tree.group_id);
     }
     return has_rules && self->who->number != DTKV_ACCESS_LOCAL

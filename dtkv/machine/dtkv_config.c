@@ -28,6 +28,7 @@ bool dtkv_config_read (const dt_entry_t *entry, dtkv_agreed_t *agreed)
             .value_bytes_max = (uint32_t) values[GROUP_SETTING_VALUE_BYTES_MAX],
             .depth_max = (uint32_t) values[GROUP_SETTING_DEPTH_MAX],
             .batch_items_max = (uint32_t) values[GROUP_SETTING_BATCH_ITEMS_MAX],
+            .sessions_max = (uint32_t) values[GROUP_SETTING_SESSIONS_MAX],
             .transaction_ms_max = (uint32_t) values[GROUP_SETTING_TRANSACTION_WORK_MAX],
         };
     }

@@ -649,10 +649,20 @@ void dtkv_machine_tell_stale (dt_machine_t *self, bool is_stale)
     }
 }
 
+void dtkv_machine_tell_sessions_max (dt_machine_t *self, uint32_t sessions_max)
+{
+    if (dtkv_machine_is (self)) {
+        dtkv_store_agree_on_sessions (s_of (self)->store, sessions_max);
+    } else {
+        session_machine_tell_sessions_max (self, sessions_max);
+    }
+}
+
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level)
 {
     if (dtkv_machine_is (self)) {
         dtkv_store_tell_level (s_of (self)->store, level);
+        s_follow_limits (s_of (self));
     } else {
         session_machine_tell_level (self, level);
     }

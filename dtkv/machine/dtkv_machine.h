@@ -81,6 +81,9 @@ raft_obstacle_t dtkv_machine_obstacle (const dt_machine_t *self);
 uint64_t dtkv_machine_releases (const dt_machine_t *self);
 void dtkv_machine_tell_stale (dt_machine_t *self, bool is_stale);
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level);
+
+// As dtkv_store_agree_on_sessions, for a restore. It also accepts a machine with sessions.
+void dtkv_machine_tell_sessions_max (dt_machine_t *self, uint32_t sessions_max);
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
 
 // Whether the group has mount points, or has jumped to a range of indexes as a mounted group does.

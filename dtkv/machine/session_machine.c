@@ -139,7 +139,10 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
     rules_reader_note (&self->rules, self->sessions, entry);
     dtkv_agreed_t agreed;
     if (entry->type == DT_ENTRY_CONFIG && dtkv_config_read (entry, &agreed)) {
-        session_machine_tell_level (machine, agreed.has_level_11 ? DT_LEVEL_CORRECTIONS : 0);
+        session_machine_tell_level (machine, agreed.has_level_13   ? DT_LEVEL_SAFE_DEFAULTS
+                                             : agreed.has_level_11 ? DT_LEVEL_CORRECTIONS
+                                                                   : 0);
+        dtkv_store_agree_on_sessions (self->sessions, agreed.sessions_max);
     }
     if (entry->type == DT_ENTRY_CLOCK && s_tick (self, entry, body) == DT_MACHINE_STOP) {
         code = DT_MACHINE_STOP;
@@ -308,6 +311,13 @@ void session_machine_tell_level (dt_machine_t *machine, uint32_t level)
     if (machine->ops == &s_ops) {
         s_of (machine)->level = level;
         dtkv_store_tell_level (s_of (machine)->sessions, level);
+    }
+}
+
+void session_machine_tell_sessions_max (dt_machine_t *machine, uint32_t sessions_max)
+{
+    if (machine->ops == &s_ops) {
+        dtkv_store_agree_on_sessions (s_of (machine)->sessions, sessions_max);
     }
 }
 

@@ -62,6 +62,9 @@ bool session_machine_tell_who (dt_machine_t *machine, uint64_t who);
 // As dtkv_store_tell_level. It does nothing to another kind of machine.
 void session_machine_tell_level (dt_machine_t *machine, uint32_t level);
 
+// The same for dtkv_store_agree_on_sessions.
+void session_machine_tell_sessions_max (dt_machine_t *machine, uint32_t sessions_max);
+
 // As dtkv_store_orphans. 0 for another kind of machine.
 uint32_t session_machine_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max);
 

@@ -135,7 +135,7 @@ DT_PUBLIC int dt_server_create (const dt_server_options_t *options, char *error,
 // Make the data directory of these settings, which must be empty or missing, out of a backup,
 // before the first start of a node of a new cluster: give all its nodes the same backup, members
 // and cluster-id, one that the old cluster did not have. backup: a file or directory that `dtctl
-// snapshot save` made, or the data directory of a node that does not run. Indexes go on 10^12 above
+// snapshot save` made, or the data directory of a node that does not run. Indexes go on far above
 // the old ones. If backup is a directory, every group in it is restored, even if the settings do
 // not name it. Returns 0, or a negative error as above.
 DT_PUBLIC int dt_server_restore (const dt_server_options_t *options, const char *backup,

@@ -100,7 +100,7 @@ enum { HISTORY_SAVED_ABOVE = 16 * 1024 * 1024 };
 static dtkv_store_options_t s_store_options (const node_config_t *config)
 {
     dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
-    options.limits.sessions_max = (uint32_t) config->sessions_max;
+    options.node_sessions_max = (uint32_t) config->sessions_max;
     options.history_bytes_max = config->presets.values[GROUP_SETTING_HISTORY_BYTES_MAX];
     options.history_saved_above = HISTORY_SAVED_ABOVE;
     return options;
@@ -206,5 +206,6 @@ bool node_machine_locate (dt_machine_t *machine, session_location_t location)
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told)
 {
     dtkv_store_options_t store = s_store_options (config);
+    store.limits.sessions_max = store.node_sessions_max;
     dtkv_machine_limits (&store.limits, told);
 }

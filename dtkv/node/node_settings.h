@@ -108,8 +108,8 @@
        "the limit applies to each connection. 0: only the client's share of memory-max applies.", \
        .high = 1024 * 1024 * MIB, .is_live = true) \
     X (uint64_t, sessions_max, "sessions-max", NUMBER, "100000", \
-       "Maximum number of sessions per group. It must be the same on every node, or replicas diverge " \
-       "when the lower limit is reached.", .low = 1, .high = 1000000) \
+       "Maximum number of sessions that a group starts with. The group then keeps its limit, which " \
+       "`dtctl group set` changes.", .low = 1, .high = 1000000) \
     X (uint64_t, memory_max, "memory-max", SIZE, "0", \
        "Memory limit for the data and watches of all groups. Above this limit, only removals and small " \
        "writes are accepted. 0: about half of the memory of the machine or container.", \

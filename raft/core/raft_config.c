@@ -258,6 +258,17 @@ void raft_config_raise (raft_config_t *self, uint32_t level)
     }
 }
 
+void raft_config_raise_at (raft_config_t *self, uint32_t level, const group_settings_t *presets)
+{
+    const group_setting_t setting = GROUP_SETTING_SESSIONS_MAX;
+    const group_setting_row_t *row = &group_settings_table[setting];
+    const uint64_t value = group_settings_in_force (&self->settings, presets).values[setting];
+    if (self->level < row->level && level >= row->level && value != row->preset) {
+        group_settings_give (&self->settings, setting, value);
+    }
+    raft_config_raise (self, level);
+}
+
 static void s_put (dt_buffer_t *buffer, uint64_t value, int bytes)
 {
     uint8_t *place = dt_buffer_reserve (buffer, (size_t) bytes);

@@ -137,6 +137,10 @@ bool raft_config_is_sole_voter (const raft_config_t *self, raft_node_id_t id);
 // Have what says it, and what comes behind it, ask for a level at least.
 void raft_config_raise (raft_config_t *self, uint32_t level);
 
+// The same, at a node with these settings. Replicas must agree on sessions-max, so the entry that
+// makes it a setting of the group takes this node's value, unless the group has its own.
+void raft_config_raise_at (raft_config_t *self, uint32_t level, const group_settings_t *presets);
+
 // Append the bytes of a valid configuration to a buffer.
 void raft_config_encode (const raft_config_t *self, dt_buffer_t *buffer);
 

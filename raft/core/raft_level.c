@@ -152,7 +152,7 @@ int raft_level_raise (raft_core_t *self, uint32_t level, const char **why, raft_
         return DT_ERR_NOT_READY;
     }
     raft_config_t next = latest->config;
-    raft_config_raise (&next, level);
+    raft_config_raise_at (&next, level, &self->options.presets);
     raft_trace (self, DT_LOG_INFO, "raise level to %u", level);
     raft_propose_config (self, &next, effects);
     return 0;

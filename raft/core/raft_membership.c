@@ -335,7 +335,7 @@ static void s_set (raft_core_t *self, void *request, const raft_change_t *change
     }
     raft_config_t next = latest->config;
     group_settings_change (&next.settings, &change->settings);
-    raft_config_raise (&next, change->level);
+    raft_config_raise_at (&next, change->level, &self->options.presets);
     if (raft_config_equal (&next, &latest->config)) {
         s_answer (request, 0, latest->index, NULL, effects);
     } else {
@@ -464,7 +464,7 @@ static void s_note_directories (raft_core_t *self, raft_effects_t *effects)
 {
     raft_config_t next = s_latest (self)->config;
     if (raft_level_is_founding (self)) {
-        raft_config_raise (&next, raft_level_of_founders (self));
+        raft_config_raise_at (&next, raft_level_of_founders (self), &self->options.presets);
     }
     for (uint32_t i = 0; i < next.nodes_count; i++) {
         if (next.nodes[i].directory_id == 0) {

@@ -68,7 +68,8 @@ void raft_propose_first (raft_core_t *self, raft_effects_t *effects)
     dt_assert (raft_log_last (self->log) == 0);
     raft_config_t *first = dt_memdup (raft_core_config_now (self), sizeof *first);
     if (self->lead.peers_count == 0) {
-        raft_config_raise (first, raft_level_of_founders (self)); // the only founder
+        raft_config_raise_at (first, raft_level_of_founders (self),
+                              &self->options.presets); // the only founder
     }
     log_batch_t *batch = s_config_batch (first, 2);
     raft_trace (self, DT_LOG_INFO, "bootstrap voters=%u observers=%u", first->voters.count,

@@ -286,6 +286,10 @@ void raft_change_tell (dt_buffer_t *body, const raft_core_t *core, const group_s
     s_tell_members (body, core, config);
     s_tell_readers (body, core);
     group_settings_t settings = group_settings_in_force (&config->settings, presets);
+    const group_setting_row_t *sessions = &group_settings_table[GROUP_SETTING_SESSIONS_MAX];
+    if (config->level >= sessions->level && !group_settings_has (&settings, GROUP_SETTING_SESSIONS_MAX)) {
+        settings.values[GROUP_SETTING_SESSIONS_MAX] = sessions->preset; // No node's value counts.
+    }
     msgpack_write_text (body, "settings");
     protocol_settings_write_list (body, &settings);
     free (config);

@@ -687,7 +687,7 @@ START_TEST (without_a_revival_a_forced_mount_and_unmount_keep_the_history)
 }
 END_TEST
 
-START_TEST (a_group_that_is_far_ahead_keeps_its_history_and_a_failed_raise_is_a_warning)
+START_TEST (a_group_that_is_far_ahead_keeps_its_history_and_tokens_do_not_fall_from_it)
 {
     const dt_call_options_t in_5 = {.group = 5}, replace = {.flags = DT_RECURSIVE};
     ck_assert_int_eq (dt_client_raise_index (other, UINT64_C (1) << 52, &in_5, NULL), DT_SUCCESS);
@@ -695,7 +695,7 @@ START_TEST (a_group_that_is_far_ahead_keeps_its_history_and_a_failed_raise_is_a_
     ck_assert_int_eq (dt_client_mount (other, dt_text ("p"), 5, &replace, NULL), DT_SUCCESS);
     ck_assert_int_eq (dt_client_get_at (other, dt_text ("m.a"), index, &in_5, NULL), DT_SUCCESS);
     dt_result_t *result; // No index can be raised above that of group 5.
-    ck_assert_int_eq (dt_client_unmount (other, dt_text ("p"), &replace, &result), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_unmount (other, dt_text ("p"), &replace, &result), DT_BAD_CHANGE);
     ck_assert (memmem (result->message.data, result->message.bytes, "raise-index", 11));
     dt_result_free (&result);
 }
@@ -783,7 +783,7 @@ int main (void)
     tcase_add_loop_test (tcase, indexes_keep_rising_when_a_path_changes_its_group_by_force, 0, 2);
     tcase_add_test (tcase, without_a_revival_a_forced_mount_and_unmount_keep_the_history);
     tcase_add_test (tcase,
-                    a_group_that_is_far_ahead_keeps_its_history_and_a_failed_raise_is_a_warning);
+                    a_group_that_is_far_ahead_keeps_its_history_and_tokens_do_not_fall_from_it);
     suite_add_tcase (suite, tcase);
     TCase *pure = tcase_create ("places");
     tcase_add_test (pure, what_is_remembered_is_the_lowest_mount_point);

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "tests/dtkv/kv_request.h"
@@ -366,8 +367,10 @@ START_TEST (old_types_stay_as_long_as_a_kept_change_needs_them)
 }
 END_TEST
 
-START_TEST (a_write_that_is_too_large_leaves_a_gap_unless_it_fails)
+static void s_fill_too_much (uint32_t level)
 {
+    dtkv_store_tell_level (s_kv.store, level);
+    dtkv_store_tell_level (s_twin.store, level);
     static char value[1024 * 1024];
     memset (value, 'v', sizeof value - 1);
     for (int i = 0; i < 66; i++) {
@@ -376,6 +379,24 @@ START_TEST (a_write_that_is_too_large_leaves_a_gap_unless_it_fails)
         ck_assert_int_eq (kv_put (&s_kv, path, value, 1) + kv_put (&s_twin, path, value, 1), 0);
     }
     EXPECT (VERSIONS_SET, SUCCESS, "['s' 1 1000]");
+}
+
+START_TEST (a_removal_whose_versions_are_too_large_is_refused)
+{
+    s_fill_too_much (DT_LEVEL_SAFE_DEFAULTS);
+    EXPECT (REMOVE, BATCH_TOO_LARGE, "['s' 4]");
+    EXPECT (RANGE_REMOVE, BATCH_TOO_LARGE, "['s' nil nil]");
+    EXPECT (MOVE, BATCH_TOO_LARGE, "['s' 't']");
+    EXPECT (TRANSACTION, BATCH_TOO_LARGE, "[[] [[RANGE_REMOVE ['s' nil '4']] [REMOVE ['s' 4]]]]");
+    EXPECT (RANGE_REMOVE, SUCCESS, "['s' nil '4']");
+    EXPECT (REMOVE, SUCCESS, "['s' 4]");
+    EXPECT (VERSIONS_DIFF, SUCCESS, "['s.1' 67]");
+}
+END_TEST
+
+START_TEST (below_level_13_a_write_that_is_too_large_leaves_a_gap_unless_it_fails)
+{
+    s_fill_too_much (DT_LEVEL_SAFE_DEFAULTS - 1);
     EXPECT (TRANSACTION, NOT_FOUND, "[[] [[REMOVE ['s' 4]] [REMOVE ['none']]]]");
     EXPECT (VERSIONS_DIFF, SUCCESS, "['s' 67]");
     EXPECT (REMOVE, SUCCESS, "['s' 4]");
@@ -451,7 +472,8 @@ int main (void)
     tcase_add_loop_test (tcase, every_kept_state_is_exact_and_every_lost_one_is_refused, 0, SEEDS);
     tcase_add_test (tcase, versions_take_memory_and_are_trimmed_in_steps);
     tcase_add_test (tcase, old_types_stay_as_long_as_a_kept_change_needs_them);
-    tcase_add_test (tcase, a_write_that_is_too_large_leaves_a_gap_unless_it_fails);
+    tcase_add_test (tcase, a_removal_whose_versions_are_too_large_is_refused);
+    tcase_add_test (tcase, below_level_13_a_write_that_is_too_large_leaves_a_gap_unless_it_fails);
     tcase_add_test (tcase, scopes_do_not_overlap_and_cursors_stay_in_their_path);
     tcase_add_test (tcase, a_snapshot_loads_after_renames_of_paths_of_any_length);
     tcase_add_test (tcase, a_snapshot_with_a_damaged_row_is_refused);

@@ -123,6 +123,32 @@ def test_the_history_takes_no_more_memory_than_told(workspace: lib.Workspace) ->
     check(0 < four[-1] <= MIB // 2, f"a fourth of 2 MiB: {four}")
 
 
+def test_replicas_agree_on_sessions_max_whatever_their_nodes_say(workspace):
+    cluster = lib.Cluster(workspace)
+    for number, node in cluster.nodes.items():
+        node.settings["sessions_max"] = 2 * number
+    cluster.start()
+
+    def limit():
+        settings = cluster.ctl("group", "show", "1", "-o", "json").records()
+        return next(each["value"] for each in settings if each.get("setting") == "sessions-max")
+
+    def fill():
+        while cluster.ctl("session", "open", "--ttl", "1h", code=None).code == 0:
+            pass
+        cluster.settle()
+        return len(cluster.ctl("session", "ls").lines)
+
+    until(lambda: cluster.status(cluster.leader())["level"] >= 13, "the group has its level")
+    check(limit() in (2, 4, 6), "the limit is that of the first leader")
+    check_equal(fill(), limit())
+    cluster.ctl("group", "set", "1", "sessions-max=9")
+    for node in cluster.nodes.values():
+        node.ctl("snapshot", "take")
+        node.restart(sessions_max=1)
+    check_equal(fill(), 9)
+
+
 def test_a_leader_without_leases_has_none(workspace: lib.Workspace) -> None:
     for lease in ("yes", "no"):
         cluster = lib.Cluster(workspace, 3, read_lease=lease, sleep_after="0s").start()

@@ -217,8 +217,12 @@ def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(works
     check(world.do(*write).record()["index"] > before, "the index keeps rising")
     world.do("mkdir", "app.logs")
     owner = world.add("owner", "all app.logs", "admin app.logs")
-    ran = world.ask(owner, "mount", "--replace", "app.logs", "7", node=3)
-    check("dtctl --group 7 raise-index" in ran.err, "a raise needs admin on the root")
+    before = world.do("put", "app.logs.k", "1", "-o", "json").record()["index"]
+    check_equal(world.ask(owner, "mount", "--replace", "app.logs", "7", node=3).err, "")
+    check(
+        world.do("put", "app.logs.k", "1", "-o", "json").record()["index"] > before,
+        "for a team too",
+    )
     check_equal(world.do("get", "app.db.host").text.strip(), "new")
     check_equal(world.do("mounts").err, "")
 

@@ -268,7 +268,8 @@ def test_a_mount_gives_a_range_of_indexes_or_warns(workspace: Workspace) -> None
     check_equal(guarded.admin("mount", "new", "2").err, "")
     check(int(guarded.admin("put", "new.k", "v").text.split()[-1]) > 1 << 24, "it has jumped")
     guarded.admin("--group", "3", "put", "other", "v")
-    _says(guarded.admin("mount", "used", "3"), "count the same indexes")
+    check_equal(guarded.admin("mount", "used", "3").err, "")
+    check(int(guarded.admin("put", "used.k", "v").text.split()[-1]) > 1 << 24, "so has a used one")
 
 
 def test_a_mount_brings_back_nothing_that_has_left_the_group(workspace: Workspace) -> None:

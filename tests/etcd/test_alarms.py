@@ -6,6 +6,7 @@ import itertools
 import os
 import pathlib
 import re
+import secrets
 import subprocess
 import time
 
@@ -144,30 +145,44 @@ def test_a_full_disk_raises_nospace_until_there_is_space(workspace: Workspace) -
         subprocess.run(["umount", "-l", disk], check=False)
 
 
+def damage_memory(node: lib.Node, value: bytes) -> None:
+    """Flip a bit in each copy of the value that the node has."""
+    pid = node.process.pid
+    node.pause()
+    maps = pathlib.Path(f"/proc/{pid}/maps").read_text()
+    with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
+        for start, end in re.findall(r"^(\w+)-(\w+) rw-p \S+ \S+ 0 ", maps, re.M):
+            for at in range(int(start, 16), int(end, 16), 1 << 24):
+                memory.seek(at)
+                piece = memory.read(min((1 << 24) + len(value), int(end, 16) - at))
+                for found in re.finditer(value, piece):
+                    memory.seek(at + found.start())
+                    memory.write(bytes([value[0] ^ 1]))
+    node.resume()
+
+
 def test_a_diverged_node_raises_corrupt_until_it_is_repaired(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
-    # Node 3 allows more sessions than the others, so it grants a lease that they refuse. While the link
-    # `gate` exists, it cannot finish writing the snapshot that repairs it.
-    cluster = lib.Cluster(workspace, sessions_max=20)
+    # A value changes in the memory of node 3, so a comparison fails only there. While the link `gate`
+    # exists, the node cannot finish writing the snapshot that repairs it.
+    cluster = lib.Cluster(workspace)
     gate = pathlib.Path(workspace.path, "gate")
     cluster.nodes[1].start(wait=False)
     cluster.nodes[2].start(wait=False)
     cluster.leader()
     with fake_host(workspace, FAKE_GATE=str(gate)):
-        cluster.nodes[3].start(wait=False, sessions_max=100)
+        cluster.nodes[3].start(wait=False)
     cluster.nodes[3].wait_log(r"dtd.* ready")
     gateways = etcd_lib.gateways_of(workspace, cluster)
     sound, diverged = gateways[1], gateways[3]
+    value = secrets.token_hex(16)
+    cluster.ctl("put", "damaged", value)
     cluster.settle()
     gate.symlink_to("snapshot")
-    until(
-        lambda: "too many leases" in fetch(sound.url + "/v3/lease/grant", {"TTL": 600})[1],
-        "the majority refuses a lease",
-    )
+    damage_memory(cluster.nodes[3], value.encode())
+    cluster.ctl("txn", "-", stdin=f"if value damaged = {value}\nthen put intact 1".encode())
 
     expect_alarms(diverged, ["3 CORRUPT"])
-    for lease in sound.call("/v3/lease/leases", {})["leases"]:  # Or else it could diverge again.
-        fetch(sound.url + "/v3/lease/revoke", lease)
     expect(diverged.url + "/health", (503, '{"health":"false","reason":"ALARM CORRUPT"}'))
     expect(diverged.url + "/health?exclude=CORRUPT", HEALTHY)
     status, body = fetch(diverged.url + "/readyz")

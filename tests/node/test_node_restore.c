@@ -656,12 +656,11 @@ START_TEST (the_feature_level_and_the_messages_in_the_log_come_back)
     };
     s_make_old_node (COMMIT, more, 3);
     s_export_old_node ();
-    // A sole founder would get the newest level anyway.
     raft_node_list_add (&s_config.members->voters, 2);
     ck_assert_int_eq (s_restore_old_node (false), 0);
     dt_machine_t *machine = s_restored_machine (&config);
     const dtkv_topic_t *restored = dtkv_topics_at (dtkv_store_tree (dtkv_machine_store (machine))->topics, 0);
-    ck_assert_uint_eq (config.level, DT_LEVEL_TOPICS);
+    ck_assert_uint_eq (config.level, DT_LEVEL);
     ck_assert_uint_eq (restored->end, 1);
     ck_assert_uint_gt (restored->id, NODE_RESTORE_STEP); // Readers of the old topic are refused.
     machine->ops->destroy (machine);

@@ -97,6 +97,26 @@ const raft_core_t *sim_cluster_node_core (const sim_cluster_node_t *self, uint32
     return sim_cluster_node_up (self) ? sim_node_core (self->node, group_id) : NULL;
 }
 
+// As in a rolling change, each start of a node has its own settings. Times only get shorter, and
+// sizes larger, so that the cluster's limits hold.
+static void s_draw_settings (dt_random_t *random, sim_node_options_t *options)
+{
+    options->lease_max_ms = (uint16_t) options->election_timeout_ms;
+    const uint32_t shorter_ms = options->election_timeout_ms / 4;
+    if (dt_random_chance (random, 2, 3) && shorter_ms >= 100) {
+        options->election_timeout_ms = shorter_ms;
+    }
+    options->sleep_after_ms /= (uint32_t) dt_random_between (random, 1, 2);
+    options->segment_bytes *= (uint32_t) dt_random_between (random, 1, 4);
+    options->snapshot_after_bytes *= dt_random_between (random, 1, 4);
+    options->store.history_bytes_max *= dt_random_between (random, 1, 4);
+    group_settings_give (&options->presets, GROUP_SETTING_SESSIONS_MAX,
+                         options->store.limits.sessions_max + dt_random_below (random, 4));
+    if (dt_random_chance (random, 1, 4)) {
+        group_settings_give (&options->presets, GROUP_SETTING_READ_LEASE, dt_random_below (random, 3));
+    }
+}
+
 static void s_begin_life (sim_cluster_node_t *self)
 {
     sim_cluster_t *cluster = self->cluster;
@@ -120,6 +140,9 @@ static void s_begin_life (sim_cluster_node_t *self)
         uint64_t place = cluster->seed / 8 + self->id;
         options.placement = (sim_node_placement_t) (place % SIM_NODE_PLACEMENTS);
         options.writes_gather = options.placement != SIM_NODE_LANES; // see sim_node.c
+    }
+    if (cluster->seed % 16 == 8) {
+        s_draw_settings (&cluster->clock, &options);
     }
     options.endpoint = self->endpoint;
     options.bootstrap = self->joins ? NULL : &cluster->config;

@@ -360,7 +360,9 @@ static void s_start_node (sim_node_t *self)
         .directory_id = data_dir_identity (self->data_dir)->id,
         .node_key = {{(uint8_t) key, key != 0}},
         .election_timeout_ms = self->options.election_timeout_ms,
-        .presets = group_settings_one (GROUP_SETTING_SLEEP_AFTER, self->options.sleep_after_ms),
+        .lease_max_ms = self->options.lease_max_ms ? self->options.lease_max_ms
+                                                   : (uint16_t) self->options.election_timeout_ms,
+        .presets = self->options.presets,
         .cluster_id = self->options.cluster_id,
         .node_id = self->options.node_id,
         .is_new = true,
@@ -385,6 +387,7 @@ static void s_start_node (sim_node_t *self)
         .leadership = {s_check_leadership, self},
         .guard = rules_board_guard (self->rules),
     };
+    group_settings_give (&options.presets, GROUP_SETTING_SLEEP_AFTER, self->options.sleep_after_ms);
     group_settings_give (&options.presets, GROUP_SETTING_SNAPSHOT_AFTER,
                          self->options.snapshot_after_bytes);
     if (self->options.is_read_only) {

@@ -65,6 +65,8 @@ typedef struct {
     uint32_t node_id;               //
     uint64_t cluster_id;            // 0: SIM_NODE_CLUSTER_ID
     uint32_t election_timeout_ms;   // 0: default
+    uint16_t lease_max_ms;          // The longest election timeout of any node; 0: this node's.
+    group_settings_t presets;       // Further settings for groups that have none of their own.
     bool is_read_only;              // its groups, unless their own settings say otherwise
     uint32_t founding_level; // New groups begin at this feature level, as beside old ones; 0: the newest.
     uint32_t sleep_after_ms;        // of idle groups; 0: never

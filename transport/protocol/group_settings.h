@@ -40,7 +40,9 @@
     X (BATCH_ITEMS_MAX, "batch-items-max", NUMBER, 100, 100000, 10000, MACHINE, DT_LEVEL_LIMITS,   \
        "a number from 100 to 100000")                                                              \
     X (TRANSACTION_WORK_MAX, "transaction-work-max", DURATION, 0, 60000, 0, MACHINE,               \
-       DT_LEVEL_TRANSACTION_WORK, "a time in whole milliseconds from 1ms to 1m, or 0s (no limit)")
+       DT_LEVEL_TRANSACTION_WORK, "a time in whole milliseconds from 1ms to 1m, or 0s (no limit)") \
+    X (SESSIONS_MAX, "sessions-max", NUMBER, 1, 1000000, 100000, MACHINE, DT_LEVEL_SAFE_DEFAULTS,  \
+       "a number from 1 to 1000000")
 
 typedef enum {
 #define GROUP_SETTING_ID(id, ...) GROUP_SETTING_##id,

@@ -18,6 +18,23 @@ enum {
 // JavaScript counts exactly up to 2^53. The other half is left for writes and restores.
 #define PROTOCOL_INDEX_MAX (UINT64_C (1) << 52)
 
+// A revival or a restore raises the index to the microseconds since 2020. No count of writes comes near.
+#define PROTOCOL_INDEX_LEAPT UINT64_C (100000000000000)
+
+#define PROTOCOL_INDEX_LEAP     UINT64_C (1000000000000) // A million writes a second need 11 days.
+#define PROTOCOL_INDEX_EPOCH_MS UINT64_C (1577836800000) // The beginning of 2020.
+
+// The microseconds since the epoch. This orders two revivals that know nothing of each other, and
+// exceeds what an unseen raise_index or the arrival of a subtree is likely to have reached. With all
+// leaps, JavaScript still counts exactly.
+static inline uint64_t protocol_index_of_time (uint64_t wall_ms)
+{
+    const uint64_t since_ms = wall_ms - PROTOCOL_INDEX_EPOCH_MS;
+    const bool is_plausible =
+        wall_ms > PROTOCOL_INDEX_EPOCH_MS && since_ms < PROTOCOL_INDEX_MAX / 2 / 1000;
+    return is_plausible ? since_ms * 1000 : 0;
+}
+
 // The index at which a group continues when it takes over a path from a group that is at `other`. That
 // is `own`, its present index, if it is far enough ahead already, or if the indexes are used up.
 static inline uint64_t protocol_index_apart (uint32_t group, uint64_t own, uint64_t other)

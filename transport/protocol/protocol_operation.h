@@ -253,7 +253,7 @@ typedef enum {
     X (DIFF,               97, diff,              READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        PORT, "[ path, from-index, to-index ?, flags ?, items-max ?, after ?, ticket ?, margin-ms ? ]") \
     X (MOUNT,             101, mount,             WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    SMALL,   \
-       MOUNT, "[ path, group, flags ? ]", .labels = "path,group,flags") \
+       MOUNT, "[ path, group, flags ?, former-index ? ]", .labels = "path,group,flags,former index") \
     X (UNMOUNT,           102, unmount,           WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    NONE,    \
        PORT, "[ path, group ? ]", .labels = "path,group") \
     X (QUOTA_LIST,        105, quota_list,        READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \

@@ -55,7 +55,7 @@ static void s_simple_text (s_search_t *self, const char *before, dt_bytes_t text
 // Whether the act that was read last is this line, or belongs to this line's entry.
 static bool s_has_act (const s_search_t *self, const dtctl_audit_line_t *line)
 {
-    return line->is_act || (self->act_index > 0 && line->index == self->act_index &&
+    return line->is_act || (self->act_index > 0 && line->entry == self->act_index &&
                             line->group == self->act_group);
 }
 

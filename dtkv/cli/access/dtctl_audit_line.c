@@ -93,7 +93,7 @@ static void s_read_act (dtctl_audit_line_t *self, s_reader_t *reader)
     self->is_act = true;
     self->operation = s_text (reader);
     self->group = s_number (reader, ",\"group\":");
-    self->index = s_number (reader, ",\"entry\":");
+    self->index = self->entry = s_number (reader, ",\"entry\":");
     s_read_principal (self, reader);
     self->key = s_text_or_null (reader, ",\"key\":");
     self->details = s_text_or_null (reader, ",\"details\":");
@@ -104,6 +104,7 @@ static void s_read_entry (dtctl_audit_line_t *self, s_reader_t *reader)
 {
     self->group = s_number (reader, "\",\"group\":");
     self->index = s_number (reader, ",\"index\":");
+    self->entry = s_take (reader, ",\"entry\":") ? s_number (reader, "") : self->index;
     if (s_take (reader, ",\"missing_from\":")) {
         self->missing_from = s_number (reader, "");
         return;

@@ -17,6 +17,7 @@ typedef struct {
     const char *time; // DT_CALENDAR_BYTES letters
     uint64_t group;
     uint64_t index;
+    uint64_t entry; // The position in the log, which is below the index once that has jumped.
     uint64_t missing_from; // 0: none is missing. Else the line has nothing but the above
     uint64_t principal;
     uint64_t session;

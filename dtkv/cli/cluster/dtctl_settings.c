@@ -98,9 +98,10 @@ int dtctl_group_show (dtctl_t *self)
         const group_setting_row_t *row =
             &group_settings_table[protocol_setting_find (setting->name, strlen (setting->name))];
         const char *whose = setting->given ? "group" : "node";
-        // Nodes have no transaction-work-max of their own.
+        // No setting of a node decides these two.
         const bool is_default =
-            !setting->given && row == &group_settings_table[GROUP_SETTING_TRANSACTION_WORK_MAX];
+            !setting->given && (row == &group_settings_table[GROUP_SETTING_TRANSACTION_WORK_MAX] ||
+                                row == &group_settings_table[GROUP_SETTING_SESSIONS_MAX]);
         dt_buffer_t value = {0};
         s_print_value (row, setting->value, &value);
         dtctl_output_simple (self->out, "%-20s %-10s %s %s\n", setting->name,

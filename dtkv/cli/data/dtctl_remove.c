@@ -115,7 +115,7 @@ static int s_remove_page (dtctl_t *self, s_stack_t *stack, uint64_t *removed)
         goto out;
     }
     for (size_t i = 0; i < children.count && dt_batch_item_next (&iterator, &done); i++) {
-        if (done.code == DT_HAS_CHILDREN) {
+        if (done.code == DT_HAS_CHILDREN || done.code == DT_BATCH_TOO_LARGE) {
             s_stack_push (stack, dt_bytes (NULL, 0), paths[i]);
         } else if (dt_code_is_success (done.code)) {
             ++*removed;

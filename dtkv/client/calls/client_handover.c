@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <time.h>
 
 #include "base/dt_level.h"
 #include "dtkv/client/calls/client_sync.h"
@@ -32,16 +33,34 @@ static int s_read_index (const client_handover_t *self, const dt_call_options_t 
     return code;
 }
 
+static int s_read_former (const client_handover_t *self, bool may_be_gone, uint64_t *index)
+{
+    dt_call_options_t from = s_options (self, self->from);
+    if (may_be_gone && (from.timeout_ms == 0 || from.timeout_ms > FORMER_WAIT_MS)) {
+        from.timeout_ms = FORMER_WAIT_MS;
+    }
+    return s_read_index (self, &from, index);
+}
+
+int client_handover_former_index (const client_handover_t *self, bool may_be_gone, uint64_t *index)
+{
+    int code = s_read_former (self, may_be_gone, index);
+    if (code == DT_SUCCESS || !may_be_gone) {
+        return code;
+    }
+    const dt_call_options_t to = s_options (self, self->to);
+    code = s_read_index (self, &to, index);
+    const uint64_t by_time = protocol_index_of_time ((uint64_t) time (NULL) * 1000);
+    *index = (*index > by_time ? *index : by_time) + 2 * PROTOCOL_INDEX_LEAP;
+    return code;
+}
+
 void client_handover_raise (const client_handover_t *self,
                             char warning[CLIENT_HANDOVER_WARNING_BYTES])
 {
-    dt_call_options_t from = s_options (self, self->from);
-    if (from.timeout_ms == 0 || from.timeout_ms > FORMER_WAIT_MS) {
-        from.timeout_ms = FORMER_WAIT_MS;
-    }
     const dt_call_options_t to = s_options (self, self->to);
     uint64_t former = 0;
-    int code = s_read_index (self, &from, &former);
+    int code = s_read_former (self, true, &former);
     if (code != DT_SUCCESS) {
         snprintf (warning, CLIENT_HANDOVER_WARNING_BYTES,
                   RISK
@@ -51,7 +70,7 @@ void client_handover_raise (const client_handover_t *self,
                   self->from, dt_code_text (code), self->to);
         return;
     }
-    if (former < CLIENT_HANDOVER_REVIVED) {
+    if (former < PROTOCOL_INDEX_LEAPT) {
         return;
     }
     const uint64_t wanted = former + CLIENT_HANDOVER_MARGIN;
@@ -70,13 +89,13 @@ void client_handover_raise (const client_handover_t *self,
     }
 }
 
-// Below this level, a raise would end the way back to an older version.
-static bool s_has_level (const client_handover_t *self, const dt_call_options_t *options)
+uint64_t client_handover_level (const client_handover_t *self)
 {
+    const dt_call_options_t options = s_options (self, self->to);
     dt_result_t *result = NULL;
     dt_iterator_t items;
     uint64_t level = 0;
-    const bool is_read = client_group_status (self->client, options, &result) == DT_SUCCESS &&
+    const bool is_read = client_group_status (self->client, &options, &result) == DT_SUCCESS &&
                          dt_result_status (result, &items);
     for (dt_status_item_t item; is_read && dt_status_item_next (&items, &item);) {
         if (item.name.bytes == 5 && memcmp (item.name.data, "level", 5) == 0) {
@@ -84,7 +103,7 @@ static bool s_has_level (const client_handover_t *self, const dt_call_options_t 
         }
     }
     dt_result_free (&result);
-    return level >= DT_LEVEL_CORRECTIONS;
+    return level;
 }
 
 // Whether the root has never had another child than the copy of the access rules.
@@ -111,7 +130,8 @@ void client_handover_separate (const client_handover_t *self, uint64_t from_inde
         return;
     }
     const uint64_t index = protocol_index_apart (self->to, present, from_index);
-    if (index <= present || !s_has_level (self, &options) ||
+    // Below level 11, a raise would end the way back to an older version.
+    if (index <= present || client_handover_level (self) < DT_LEVEL_CORRECTIONS ||
         (s_is_unused (self, options) &&
          dt_client_raise_index (self->client, index, &options, NULL) == DT_SUCCESS) ||
         protocol_index_is_far (from_index, present)) {

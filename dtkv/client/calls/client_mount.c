@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/dt_level.h"
 #include "dtkv/client/calls/client_handover.h"
 #include "dtkv/client/calls/client_mount.h"
 #include "dtkv/client/calls/client_sync.h"
@@ -18,6 +19,7 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
+#include "transport/protocol/protocol_index.h"
 
 enum { HOPS_MAX = 8 }; // mount points below each other
 
@@ -38,9 +40,10 @@ typedef struct {
     uint32_t flags;
     bool has_group; // an argument
     uint32_t group;
+    uint64_t former_index; // Of a mount that only makes the group skip ahead; otherwise 0.
 } s_request_t;
 
-// [ path, group ?, flags ? ]
+// [ path, group ?, flags ?, former-index ? ]
 static int s_submit (dt_client_t *client, dt_bytes_t path, const s_request_t *request,
                      const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
@@ -49,17 +52,20 @@ static int s_submit (dt_client_t *client, dt_bytes_t path, const s_request_t *re
         request->operation, reads ? SLOT_SAFE : SLOT_WRITE, options, callback, user, {0}};
     client_request_t writer;
     uint8_t *place;
-    size_t room = 1 + client_room (path) + 2 * MSGPACK_HEADER_BYTES_MAX;
+    size_t room = 1 + client_room (path) + 3 * MSGPACK_HEADER_BYTES_MAX;
     int rc = client_request_begin (&writer, client, &call, room, &place);
     if (rc == 0) {
         bool flags = request->operation != DT_OPERATION_UNMOUNT;
-        place = msgpack_put_array (place, 1 + request->has_group + flags);
+        place = msgpack_put_array (place, 1 + request->has_group + flags + !!request->former_index);
         place = client_put_bytes (place, path);
         if (request->has_group) {
             place = msgpack_put_uint (place, request->group);
         }
         if (flags) {
             place = msgpack_put_uint (place, request->flags);
+        }
+        if (request->former_index) {
+            place = msgpack_put_uint (place, request->former_index);
         }
         client_request_end (&writer, &call, place);
     }
@@ -291,10 +297,10 @@ static client_handover_t s_handover (const s_mount_t *self, uint32_t from, uint3
                                .to = to};
 }
 
-static void s_hand_over (s_mount_t *self, uint32_t from, uint32_t to)
+// Have the path's next group continue above the indexes of its former one.
+static int s_skip_ahead (s_mount_t *self, uint32_t group, uint64_t former_index)
 {
-    const client_handover_t handover = s_handover (self, from, to);
-    client_handover_raise (&handover, self->warning);
+    return s_ask (self, group, &(s_request_t){DT_OPERATION_MOUNT, 0, true, group, former_index});
 }
 
 // Call this right after s_find. A forced unmount leaves an empty directory in a group whose index has
@@ -303,7 +309,7 @@ static bool s_takes_over (const s_mount_t *self)
 {
     return !self->mounted &&
            ((self->options.flags & DT_RECURSIVE) ||
-            (self->result->code == DT_SUCCESS && self->result->index >= CLIENT_HANDOVER_REVIVED));
+            (self->result->code == DT_SUCCESS && self->result->index >= PROTOCOL_INDEX_LEAPT));
 }
 
 static bool s_has_mark_below (const s_mount_t *self, uint32_t group)
@@ -343,22 +349,24 @@ static int s_mount (s_mount_t *self, uint32_t group)
                          "clients away from it; create the path, and use dtctl move-subtree",
                          group);
     }
-    if (!self->mounted) {
-        const client_handover_t handover = s_handover (self, holder, group);
+    const client_handover_t handover = s_handover (self, holder, group);
+    const bool can_skip = client_handover_level (&handover) >= DT_LEVEL_SAFE_DEFAULTS;
+    if (!self->mounted && !can_skip) {
         client_handover_separate (&handover, holder_index, self->warning);
     }
     code = s_prepare (self, group, &left);
     if (code) {
         return code;
     }
-    if (takes_over) {
-        s_hand_over (self, holder, group);
+    if (takes_over && !can_skip) {
+        client_handover_raise (&handover, self->warning);
     }
+    code = can_skip && !self->mounted ? s_skip_ahead (self, group, holder_index) : 0;
     const s_request_t mount = {.operation = DT_OPERATION_MOUNT,
                                .flags = self->options.flags & (DT_PARENTS | DT_RECURSIVE),
                                .has_group = true,
                                .group = group};
-    code = s_ask (self, self->holder, &mount);
+    code = code ? code : s_ask (self, self->holder, &mount);
     if (code && self->made_index && self->result && self->result->outcome == DT_OUTCOME_NOT_DONE) {
         s_clean_up (self, group);
     }
@@ -382,19 +390,33 @@ int dt_client_mount (dt_client_t *self, dt_bytes_t path, uint32_t group,
     return s_end (&mount, code ? code : s_mount (&mount, group), result_p);
 }
 
+static int s_hand_back (s_mount_t *self)
+{
+    uint32_t holder;
+    int code = s_name_holder (self, &holder);
+    const client_handover_t handover = s_handover (self, self->mounted_on, holder);
+    if (code == 0 && client_handover_level (&handover) >= DT_LEVEL_SAFE_DEFAULTS) {
+        uint64_t former = 0;
+        dt_result_free (&self->result);
+        code = client_handover_former_index (&handover, self->options.flags & DT_FORCE, &former);
+        return code ? s_refuse (self, code, "cannot read the index of group %u", self->mounted_on)
+                    : s_skip_ahead (self, holder, former);
+    }
+    if (code == 0 && (self->options.flags & (DT_FORCE | DT_RECURSIVE))) {
+        client_handover_raise (&handover, self->warning);
+    }
+    return code;
+}
+
 static int s_unmount (s_mount_t *self)
 {
     uint32_t group = self->mounted_on;
     if (!self->mounted) {
         return self->result->code; // a directory: done; or nothing
     }
-    if (group && (self->options.flags & (DT_FORCE | DT_RECURSIVE))) {
-        uint32_t holder;
-        int code = s_name_holder (self, &holder);
-        if (code) {
-            return code;
-        }
-        s_hand_over (self, group, holder);
+    const int refusal = group ? s_hand_back (self) : 0;
+    if (refusal) {
+        return refusal;
     }
     if (group && !(self->options.flags & DT_FORCE)) {
         const s_request_t leave = {.operation = DT_OPERATION_MOUNT,
@@ -435,7 +457,7 @@ static int s_step (dt_client_t *client, dt_bytes_t path, const s_request_t *requ
 int client_mount_make (dt_client_t *self, dt_bytes_t path, uint32_t target,
                        const dt_call_options_t *options, dt_result_t **result_p)
 {
-    const s_request_t mount = {DT_OPERATION_MOUNT, options->flags, true, target};
+    const s_request_t mount = {DT_OPERATION_MOUNT, options->flags, true, target, 0};
     return s_step (self, path, &mount, options, result_p);
 }
 

@@ -7,6 +7,7 @@
 #define DTKV_HOOKS_H
 
 #include "dtkv/core/modules/dtkv_module_types.h"
+#include "dtkv/core/tree/dtkv_range.h"
 
 typedef struct {
     // --- Entries.
@@ -22,6 +23,9 @@ typedef struct {
     int (*admit) (dtkv_store_t *store, const dt_entry_t *entry, const dtkv_request_t *request);
     int (*admit_mount) (dtkv_context_t *context, const dtkv_request_t *mount,
                         const dtkv_node_t *node);
+    // The same before a node is removed or renamed, or with `span`, before these children of it are removed.
+    int (*admit_removal) (dtkv_context_t *context, const dtkv_path_t *path, const dtkv_node_t *node,
+                          const dtkv_range_span_t *span);
     // The group's index jumps from `last` to `next`, past indexes of other groups.
     void (*skip) (dtkv_tree_t *tree, uint64_t last, uint64_t next);
     // Finish what a revocation has changed, which comes after `end_entry`.

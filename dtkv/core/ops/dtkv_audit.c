@@ -90,7 +90,11 @@ static void s_begin (dtkv_audit_t *self, const dtkv_applied_t *applied, const ch
     s_text (line, "{\"time\":\"");
     s_time (self, applied->entry->wall_ms);
     s_field (line, "\",\"group\":", self->group_id);
-    s_field (line, ",\"index\":", applied->entry->index);
+    const uint64_t position = applied->entry->index;
+    s_field (line, ",\"index\":", applied->index ? applied->index : position);
+    if (applied->index > position) {
+        s_field (line, ",\"entry\":", position);
+    }
     s_field (line, ",\"principal\":\"", applied->entry->principal);
     s_text (line, "\",\"name\":");
     if (applied->name.bytes > 0) {
@@ -538,7 +542,8 @@ bool dtkv_audit_read_place (const uint8_t *line, size_t bytes, uint32_t *group_i
         !s_take_field (&at, line + bytes, ",\"index\":", &entry) || group > UINT32_MAX) {
         return false;
     }
+    uint64_t position;
     *group_id = (uint32_t) group;
-    *index = entry;
+    *index = s_take_field (&at, line + bytes, ",\"entry\":", &position) ? position : entry;
     return true;
 }

@@ -46,11 +46,12 @@
 
 // An entry that was applied.
 typedef struct {
-    const dt_entry_t *entry;
-    int code;              // of the answer
-    uint64_t first_index;  // if it was carried out before: the entry that did; else 0
-    msgpack_slice_t reply; // body of the answer
-    msgpack_slice_t name;  // of the principal; no bytes: none is known
+    const dt_entry_t *entry; // with its position in the log
+    uint64_t index;          // As clients see it; 0: that position.
+    int code;                // of the answer
+    uint64_t first_index;    // if it was carried out before: the entry that did; else 0
+    msgpack_slice_t reply;   // body of the answer
+    msgpack_slice_t name;    // of the principal; no bytes: none is known
 } dtkv_applied_t;
 
 typedef struct dtkv_audit dtkv_audit_t;

@@ -4,6 +4,8 @@
 // unmount it is mounted away there (docs/PROTOCOL.md, "Mount points"). Both are done again without
 // harm.
 
+#include <inttypes.h>
+
 #include "dtkv/core/modules/dtkv_module.h"
 #include "dtkv/core/modules/quotas/dtkv_quota.h"
 #include "dtkv/core/modules/topics/dtkv_feed_span.h"
@@ -13,6 +15,7 @@
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_share.h"
 #include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_index.h"
 
 // For a change feed, the directory stays.
 static void s_replace (dtkv_context_t *self, dtkv_node_t *old, const dtkv_path_t *path,
@@ -98,6 +101,28 @@ static void s_decode_mount (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->subtree.target = (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, UINT32_MAX);
     request->flags = dtkv_decoder_flags (decoder);
+    // Logs from below level 13 may have anything here.
+    msgpack_cursor_t ahead = decoder->cursor;
+    (void) msgpack_cursor_uint (&ahead);
+    if (ahead.rc == 0 && dtkv_decoder_more (decoder)) {
+        request->subtree.former_index = msgpack_cursor_uint (&decoder->cursor);
+    }
+}
+
+// This group is about to get the path from a group that is at `former`. Its indexes, and so its fencing
+// tokens, continue above that. Whoever may mount may do this, so it has a bound.
+static int s_take_over (dtkv_context_t *self, uint64_t former)
+{
+    const uint64_t index = self->change.index;
+    if (former >= index && former > PROTOCOL_INDEX_MAX / 4) {
+        return dtkv_refuse (self->why, DTKV_BAD_CHANGE,
+                            "fencing tokens at this path would fall; first run dtctl --group %" PRIu32
+                            " raise-index with a number above %" PRIu64,
+                            self->tree->group_id, former);
+    }
+    const uint64_t next = protocol_index_apart (self->tree->group_id, index, former);
+    self->tree->skips_to = next > index && former <= PROTOCOL_INDEX_MAX / 4 ? next : 0;
+    return DTKV_SUCCESS;
 }
 
 int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
@@ -106,6 +131,10 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
     uint32_t group = request->subtree.target;
     if (path->bytes == 0) {
         return dtkv_reply_nil (self, DTKV_INVALID_KEY);
+    }
+    if (self->tree->has_level_13 && request->subtree.former_index > 0 &&
+        group == self->tree->group_id) {
+        return dtkv_reply_nil (self, s_take_over (self, request->subtree.former_index));
     }
     dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
     if (node && dtkv_node_is_mount (node)) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dtkv/core/modules/cross/dtkv_piece.h"
+#include "dtkv/core/modules/dtkv_module.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_types.h"
@@ -108,6 +109,7 @@ int dtkv_move (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, DTKV_MOUNT_POINT);
     }
     int code = s_check (self, from, node, &request->to);
+    code = code ? code : DTKV_FIRST_OF (DTKV_ENTRY_ORDER, hooks->admit_removal, self, from, node, NULL);
     if (!code) {
         dtkv_load_t load = {
             .nodes = dtkv_node_subtree_nodes (node),

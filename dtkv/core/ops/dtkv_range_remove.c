@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/core/modules/dtkv_module.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_types.h"
@@ -103,10 +104,17 @@ static int s_remove (dtkv_context_t *self, const dtkv_request_t *request,
     const dtkv_path_t *path = &request->path;
     const dtkv_order_t *children = directory ? &directory->children : &none;
     uint64_t cost = 0;
+    uint64_t bytes = 0;
     int code = 0;
     for (size_t i = 0; !code && i < pieces->count; i++) {
         code = s_survey (self, &pieces->ranges[i], children, &pieces->spans[i], &cost);
         pieces->values += pieces->spans[i].values;
+        bytes += pieces->spans[i].bytes;
+    }
+    if (!code && pieces->values > 0) {
+        const dtkv_range_span_t all = {.values = pieces->values, .bytes = bytes};
+        code = DTKV_FIRST_OF (DTKV_ENTRY_ORDER, hooks->admit_removal, self, path, &directory->node,
+                              &all);
     }
     dtkv_bound_reply (self);
     if (!code && (dtkv_types_is_exhausted (self->types) ||

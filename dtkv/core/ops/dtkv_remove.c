@@ -1,6 +1,7 @@
 // remove, of one node or a whole subtree.
 
 #include "dtkv/core/modules/cross/dtkv_piece.h"
+#include "dtkv/core/modules/dtkv_module.h"
 #include "dtkv/core/modules/topics/dtkv_topic_lookup.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_tested.h"
@@ -54,6 +55,10 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         if (code) {
             return dtkv_reply_nil (self, code);
         }
+    }
+    const int code = DTKV_FIRST_OF (DTKV_ENTRY_ORDER, hooks->admit_removal, self, path, node, NULL);
+    if (code) {
+        return dtkv_reply_nil (self, code);
     }
     if (!dtkv_reply_previous (self, node, flags)) {
         return dtkv_reply_nil (self, DTKV_BATCH_TOO_LARGE);

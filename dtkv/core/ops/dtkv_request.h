@@ -59,6 +59,7 @@ typedef struct {
     msgpack_slice_t enclaves; // Of subtree_check.
     uint64_t token;
     uint32_t source, target, holder; // Groups.
+    uint64_t former_index;           // Of a mount that takes the path over; otherwise 0.
     bool is_any_target;              // Of unmount.
     bool has_sessions;               // Of subtree_status.
 } dtkv_subtree_request_t;

@@ -16,6 +16,7 @@ typedef struct {
     uint32_t depth_max;          //
     uint32_t batch_items_max;    //
     uint32_t transaction_ms_max; // As in dtkv_limits_t.
+    uint32_t sessions_max;       // Likewise; 0: see dtkv_store_options_t.
     // The group's level has shares of kept replies (dtkv_session.h). This field is in neither the
     // tree's snapshot nor the digest, so that the programs of 0.2.0 can still read the tree. After a
     // restore it comes from the configuration that the snapshot file carries.
@@ -41,7 +42,8 @@ typedef struct {
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)
 {
     return !self->quotas && self->key_bytes_max == 0 && self->value_bytes_max == 0 &&
-           self->depth_max == 0 && self->batch_items_max == 0 && self->transaction_ms_max == 0;
+           self->depth_max == 0 && self->batch_items_max == 0 && self->transaction_ms_max == 0 &&
+           self->sessions_max == 0;
 }
 
 #endif // DTKV_AGREED_H

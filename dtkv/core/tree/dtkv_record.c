@@ -6,7 +6,7 @@
 //              sessions with a client-chosen id), u32 x 5: longest key, longest value, depth, items of
 //              a batch, ms of a transaction's work; then u64 index up to which the history was
 //              forgotten; then u64 bytes of the remote records; then u64 bytes of the tracks and
-//              the migration together
+//              the migration together; from version 10, u64 sessions-max, u64 restored ms
 //     remotes  as dtkv_remote.h encodes them
 //     tracks   as dtkv_tracks.h encodes them
 //     holds    as dtkv_holds.h encodes them. The header counts their bytes with the tracks
@@ -128,7 +128,8 @@ static uint32_t s_header_bytes (uint32_t version)
 {
     return DTKV_HEADER_BYTES + (version >= DTKV_SNAPSHOT_AGREED ? DTKV_AGREED_BYTES : 0) +
            (version >= DTKV_SNAPSHOT_ATTACHED ? DTKV_FORGOTTEN_BYTES : 0) +
-           (version >= DTKV_SNAPSHOT_VERSION ? DTKV_REMOTES_BYTES + DTKV_MIGRATION_BYTES : 0);
+           (version >= DTKV_SNAPSHOT_VERSION ? DTKV_REMOTES_BYTES + DTKV_MIGRATION_BYTES : 0) +
+           (version >= DTKV_SNAPSHOT_LEVEL_13 ? DTKV_LEVEL_13_BYTES : 0);
 }
 
 void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
@@ -158,7 +159,10 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
         place = s_put_64 (place, header->forgotten);
     }
     if (version >= DTKV_SNAPSHOT_VERSION) {
-        s_put_64 (s_put_64 (place, header->remotes_bytes), header->migration_bytes);
+        place = s_put_64 (s_put_64 (place, header->remotes_bytes), header->migration_bytes);
+    }
+    if (version >= DTKV_SNAPSHOT_LEVEL_13) {
+        s_put_64 (s_put_64 (place, agreed->sessions_max), header->restored_ms);
     }
     out->bytes += bytes;
 }
@@ -299,9 +303,14 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         return DT_ERR_CORRUPT;
     }
     if (version >= DTKV_SNAPSHOT_VERSION) {
-        const uint8_t *last = data + header_bytes - DTKV_MIGRATION_BYTES;
+        const uint8_t *last = data + s_header_bytes (DTKV_SNAPSHOT_VERSION) - DTKV_MIGRATION_BYTES;
         header->remotes_bytes = s_get_64 (last - DTKV_REMOTES_BYTES);
         header->migration_bytes = s_get_64 (last);
+    }
+    if (version >= DTKV_SNAPSHOT_LEVEL_13) {
+        const uint8_t *more = data + s_header_bytes (DTKV_SNAPSHOT_VERSION);
+        header->agreed.sessions_max = s_get_32 (more);
+        header->restored_ms = s_get_64 (more + 8);
     }
     if (version >= DTKV_SNAPSHOT_ATTACHED) {
         header->forgotten = s_get_64 (data + DTKV_HEADER_BYTES + DTKV_AGREED_BYTES);

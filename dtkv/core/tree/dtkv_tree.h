@@ -82,6 +82,7 @@ typedef struct dtkv_tree {
     void *observe_context;
     dtkv_hidden_t hidden;
     uint64_t index_offset;    // An entry's index in the store is its position in the log plus this.
+    uint64_t skips_to;        // Not 0: the index jumps there when the entry has been carried out.
     uint64_t revivals;        // How often that has risen for a revival (dtkv_revival.c).
     uint32_t group_id;        // It is not a part of the state.
     uint64_t expiry_retry_ms; // An expiry that has met a hold waits until then. It is not replicated.

@@ -157,20 +157,17 @@ static uint64_t s_step (const restore_t *self)
     return (most - own + 1) * NODE_RESTORE_STEP;
 }
 
-// At a lower level, an older version may restore the same backup on another node, and must reach the
-// same state.
-static void s_void_sessions (restore_t *self)
+// Nodes that would leap by different amounts must refuse each other. So must
+// those that an older version has restored, which does not leap.
+static void s_note_restore (restore_t *self)
 {
     const node_backup_t *backup = &self->backup;
     dtkv_store_t *store = dtkv_machine_store (backup->machine);
-    if (backup->level >= DT_LEVEL_VOID_SESSIONS) {
-        dtkv_void_sessions (store, dtkv_store_applied_index (store));
-    } else if (dtkv_store_tree (store)->sessions->count > 0) {
-        dt_log_info (self->env, s_part,
-                     "group %" PRIu32 " was saved below feature level 12, so running clients keep "
-                     "their sessions; restart those that own keys or hold locks",
-                     backup->group_id);
-    }
+    const bool has_manifest = self->reader && backup_reader_has_manifest (self->reader);
+    const uint64_t backup_ms =
+        has_manifest ? backup_reader_manifest (self->reader)->started_ms : backup->wall_ms;
+    const uint64_t since_ms = dtkv_store_note_restore (store, backup_ms);
+    self->origin = dt_hash64 (&since_ms, sizeof since_ms, self->origin) | 1;
 }
 
 // Indexes go on far above those that were ever given out.
@@ -188,7 +185,8 @@ static int s_raise_index (restore_t *self)
         dtkv_tree_t *tree = dtkv_store_mover (dtkv_machine_store (backup->machine))->tree;
         dtkv_topics_raise_ids (tree->topics, step);
         dtkv_taps_restart (tree, backup->index + tree->index_offset, false);
-        s_void_sessions (self);
+        dtkv_store_t *store = dtkv_machine_store (backup->machine);
+        dtkv_void_sessions (store, dtkv_store_applied_index (store));
     }
     s_forget_other_groups (backup, backup->index - 1);
     s_drop_holds (self);
@@ -206,6 +204,9 @@ static int s_raise_index (restore_t *self)
     int rc = backup->machine->ops->apply (backup->machine, &entry, &reply);
     dt_buffer_deinit (&reply);
     dt_buffer_deinit (&rules);
+    if (dtkv_machine_is (backup->machine)) {
+        s_note_restore (self);
+    }
     return rc == DT_MACHINE_STOP ? DT_ERR_CORRUPT : 0;
 }
 
@@ -265,11 +266,13 @@ static int s_write_snapshot (restore_t *self)
         group_settings_take (&config->settings,
                              GROUP_SETTING_MACHINE); // from now on that of its id
     }
-    raft_config_raise (config, group_settings_level (&config->settings));
     raft_config_raise (config, backup->level);
-    if (config->voters.count + config->observers.count == 1) {
-        raft_config_raise (config, DT_LEVEL); // the only founder: see raft/core/raft_level.c
+    raft_config_raise_at (config, DT_LEVEL, &self->config->presets);
+    const uint64_t sessions_max = config->settings.values[GROUP_SETTING_SESSIONS_MAX];
+    if (sessions_max > 0) {
+        self->origin = dt_hash64 (&sessions_max, sizeof sessions_max, self->origin) | 1;
     }
+    dtkv_machine_tell_sessions_max (backup->machine, (uint32_t) sessions_max);
     raft_config_encode (config, &members);
     free (config);
     int rc = snapshot_store_open (

@@ -132,7 +132,8 @@ static int s_check_leases (s_check_t *self)
     }
     if (count > limits->leases_max) {
         s_find (self, KIND_TOTAL,
-                "the source has %zu leases, but the limit is %" PRIu64 " (the nodes' sessions-max)",
+                "the source has %zu leases, but the limit is %" PRIu64
+                " (the group's sessions-max)",
                 count, limits->leases_max);
     }
     free (ids);

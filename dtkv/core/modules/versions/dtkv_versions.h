@@ -36,7 +36,7 @@ enum {
     DTKV_SCOPE_PATH_BYTES_MAX = 1024,
     DTKV_VERSIONS_COUNT_MAX = 1000000,
     DTKV_VERSIONS_TYPES_EXTRA = 100, // Added to the count for `%types`, which many keys share.
-    DTKV_VERSIONS_WRITE_NODES_MAX = 500000, // A write that changes more leaves a gap.
+    DTKV_VERSIONS_WRITE_NODES_MAX = 500000, // A larger removal is refused.
     DTKV_VERSIONS_WRITE_BYTES_MAX = 64 * 1024 * 1024,
     DTKV_VERSIONS_STEP = 1024, // So many versions are trimmed, erased or compared at a time.
 };

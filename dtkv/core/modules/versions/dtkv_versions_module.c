@@ -196,6 +196,7 @@ static void s_switched (dtkv_stepping_t *stepping, const dt_buffer_t *top, bool 
 
 static const dtkv_hooks_t s_hooks = {
     .admit_mount = s_admit_mount,
+    .admit_removal = dtkv_versions_admit_removal,
     .skip = s_skip,
     .admit_move = dtkv_versions_judge_move,
     .begin_page = dtkv_versions_begin_page,

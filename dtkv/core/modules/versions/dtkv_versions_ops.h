@@ -5,8 +5,13 @@
 
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/tree/dtkv_range.h"
 
 dtkv_decode_fn dtkv_versions_decode_cursor; // [ path, index ?, after ?, parts ? ]
+
+// Refuse a removal whose versions are too much for one entry. See `admit_removal` in dtkv_hooks.h.
+int dtkv_versions_admit_removal (dtkv_context_t *context, const dtkv_path_t *path,
+                                 const dtkv_node_t *node, const dtkv_range_span_t *span);
 
 // Set `why`, which may be NULL, to a path and a text that follows it. Returns the code.
 int dtkv_versions_refuse (dt_buffer_t *why, int code, msgpack_slice_t path, const char *format, ...)

@@ -6,16 +6,81 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/versions/dtkv_splices.h"
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
+#include "dtkv/core/modules/versions/dtkv_versions_ops.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { VERSION_NS = 4 * DTKV_COST_ITEM_NS, COSTLY_TYPES_BYTES = 1024 };
 
-// Whether the entry may touch `count` more nodes. Otherwise it leaves a gap in this scope.
-static bool s_admit (dtkv_versions_t *self, const dtkv_scope_t *scope, uint64_t count)
+static bool s_fits (const dtkv_versions_t *self, uint64_t nodes, uint64_t bytes)
 {
-    if (self->visits + count <= DTKV_VERSIONS_WRITE_NODES_MAX &&
-        self->touched.bytes <= DTKV_VERSIONS_WRITE_BYTES_MAX) {
+    return self->visits + nodes <= DTKV_VERSIONS_WRITE_NODES_MAX &&
+           self->touched.bytes + bytes <= DTKV_VERSIONS_WRITE_BYTES_MAX;
+}
+
+// The paths and values of a subtree. It stops counting at the limit.
+static uint64_t s_subtree_bytes (const dtkv_tree_t *tree, const dtkv_node_t *top, size_t path_bytes)
+{
+    uint64_t bytes = path_bytes + top->value_bytes;
+    if (!dtkv_node_is_directory (top)) {
+        return bytes;
+    }
+    dt_buffer_t path = {0};
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
+    for (const dtkv_node_t *node;
+         bytes <= DTKV_VERSIONS_WRITE_BYTES_MAX && (node = dtkv_walk_next (&walk));) {
+        dt_buffer_clear (&path);
+        dtkv_node_path (node, &path);
+        bytes += path.bytes + node->value_bytes;
+        raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
+    }
+    dtkv_walk_deinit (&walk);
+    dt_buffer_deinit (&path);
+    return bytes;
+}
+
+int dtkv_versions_admit_removal (dtkv_context_t *context, const dtkv_path_t *path,
+                                 const dtkv_node_t *node, const dtkv_range_span_t *span)
+{
+    const dtkv_tree_t *tree = context->tree;
+    const dtkv_versions_t *self = tree->versions;
+    if (!self || !tree->has_level_13 || (context->part && context->part->is_promised)) {
+        return 0;
+    }
+    uint64_t nodes = 0, bytes = 0;
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first (self, path->data, path->bytes, &scope); has;
+         has = dtkv_scope_next (self, path->bytes, &scope)) {
+        const bool is_inside = scope.path_bytes <= path->bytes;
+        const dtkv_node_t *top =
+            is_inside ? node : dtkv_tree_find (tree, scope.path, scope.path_bytes);
+        if (!top || !dtkv_scope_is_on (&scope) || (span && !is_inside) ||
+            dtkv_state_of_node (top).kind == DTKV_STATE_ABSENT) {
+            continue;
+        }
+        nodes += span ? span->values : dtkv_node_subtree_nodes (top);
+        if (s_fits (self, nodes, bytes)) {
+            bytes += span ? span->bytes + span->values * path->bytes
+                          : s_subtree_bytes (tree, top, is_inside ? path->bytes : scope.path_bytes);
+        }
+        if (!s_fits (self, nodes, bytes)) {
+            return dtkv_versions_refuse (
+                context->why, DTKV_BATCH_TOO_LARGE, dtkv_scope_top (&scope),
+                "keeps versions, and one write can keep those of at most %d keys and %d MiB; "
+                "remove or rename it in parts, as dtctl rm -r does",
+                DTKV_VERSIONS_WRITE_NODES_MAX, DTKV_VERSIONS_WRITE_BYTES_MAX >> 20);
+        }
+    }
+    return 0;
+}
+
+// Whether the entry may touch `count` more nodes. Below level 13, it leaves a gap in this scope instead
+// of being refused.
+static bool s_admit (const dtkv_tree_t *tree, const dtkv_scope_t *scope, uint64_t count)
+{
+    dtkv_versions_t *self = tree->versions;
+    if (tree->has_level_13 || s_fits (self, count, 0)) {
         self->visits += count;
         return true;
     }
@@ -54,7 +119,7 @@ static void s_touch_subtree (const dtkv_tree_t *tree, const dtkv_scope_t *scope,
                              const dtkv_node_t *top, bool is_new)
 {
     if (!top || !dtkv_scope_is_on (scope) ||
-        !s_admit (tree->versions, scope, dtkv_node_subtree_nodes (top))) {
+        !s_admit (tree, scope, dtkv_node_subtree_nodes (top))) {
         return;
     }
     s_touch_one (tree, top, is_new);
@@ -63,8 +128,7 @@ static void s_touch_subtree (const dtkv_tree_t *tree, const dtkv_scope_t *scope,
     }
     dtkv_walk_t walk;
     dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
-    for (const dtkv_node_t *node;
-         (node = dtkv_walk_next (&walk)) && s_admit (tree->versions, scope, 0);) {
+    for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk)) && s_admit (tree, scope, 0);) {
         s_touch_one (tree, node, is_new);
     }
     dtkv_walk_deinit (&walk);
@@ -102,8 +166,8 @@ static void s_touch_span (const dtkv_tree_t *tree, const dtkv_directory_t *direc
             const dtkv_node_t *top = dtkv_tree_find (tree, scope.path, scope.path_bytes);
             const bool may_go = top && top->parent == directory && !dtkv_node_is_directory (top);
             s_touch_subtree (tree, &scope, may_go ? top : NULL, false);
-        } else if (dtkv_scope_is_on (&scope) && s_admit (self, &scope, span.values)) {
-            while (span.values > 0 && s_admit (self, &scope, 0)) {
+        } else if (dtkv_scope_is_on (&scope) && s_admit (tree, &scope, span.values)) {
+            while (span.values > 0 && s_admit (tree, &scope, 0)) {
                 s_touch_one (tree, dtkv_range_span_take (&span, &directory->children), false);
             }
         }

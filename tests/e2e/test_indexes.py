@@ -1,0 +1,85 @@
+"""Fencing tokens never fall, and an index that is printed means the same moment where it is accepted."""
+
+import json
+import os
+
+import lib
+from lib import check, check_equal, until
+
+
+def token(node, lock):
+    return int(node.ctl("lock", lock, "--", "sh", "-c", "echo $DONGTING_LOCK_TOKEN").text)
+
+
+def restored(workspace, name, backup):
+    node = workspace.node(name, start=False)
+    lib.run([workspace.program("dtd"), "--restore", backup, "--data-dir", node.data_dir])
+    return node.start()
+
+
+def test_tokens_rise_however_often_a_backup_is_restored(workspace):
+    node = workspace.node()
+    node.ctl("mkdir", "far")
+    node.ctl("move-subtree", "far", "--to", "new")
+    tokens = {lock: [token(node, lock)] for lock in ("job", "far.job")}
+    for generation in ("first", "of-a-restored-cluster"):
+        backup = os.path.join(workspace.path, generation)
+        node.ctl("backup", "save", backup)
+        for attempt in range(2):
+            node.stop()
+            node = restored(workspace, f"{generation}-{attempt}", backup)
+            for lock, seen in tokens.items():
+                seen += [token(node, lock), token(node.restart(), lock)]
+    for seen in tokens.values():
+        check_equal(seen, sorted(set(seen)))
+
+
+def test_tokens_rise_across_mounts_and_unmounts_and_the_history_stays(workspace):
+    node = workspace.node(groups="1,2,3")
+    index = node.ctl("put", "k", "old", "-o", "json").record()["index"]
+    node.ctl("put", "k", "new")
+    for group in "23":
+        node.ctl("--group", group, "put", "used", "v")
+    node.ctl("mkdir", "app")
+    tokens = [token(node, "app.job")]
+    for command in (
+        "mount app 2",
+        "unmount app",
+        "mount app 3",
+        "unmount --force app",
+        "mount app 2",
+    ):
+        check("warning" not in node.ctl(*command.split()).err, command)
+        tokens.append(token(node, "app.job"))
+    check_equal(tokens, sorted(set(tokens)))
+    check_equal(node.ctl("get", "k", "--at", str(index)).text, "old")
+    node.ctl("snapshot", "take")
+    check(token(node.restart(), "app.job") > tokens[-1], "after a restart")
+
+
+def test_the_audit_log_has_the_index_of_a_write_after_a_move(workspace):
+    path = os.path.join(workspace.path, "audit.log")
+    node = workspace.node(audit_file=path)
+    node.ctl("put", "-p", "shop.price", "1")
+    node.ctl("move-subtree", "shop", "--to", "new")
+    written = []
+    for value in "23":
+        written.append(node.ctl("put", "shop.price", value, "-o", "json").record()["index"])
+        node.restart()  # It finds its place in the file again.
+
+    def logged():
+        return [
+            line["index"] for line in node.ctl("audit", "shop.price", "-o", "json", path).records()
+        ]
+
+    until(lambda: len(logged()) >= 3, "three lines")
+    check_equal(logged()[1:], written)
+    with open(path, encoding="utf-8") as file:
+        lines = [line for line in map(json.loads, file) if line.get("paths") == ["shop.price"]]
+    check_equal([line["index"] for line in lines[1:]], written)
+    node.ctl("revert", "shop", str(written[-1] - 1))
+    check_equal(node.ctl("get", "shop.price").text, "2")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
