@@ -51,7 +51,7 @@ def test_a_token_works_in_every_group_until_it_is_revoked(workspace: lib.Workspa
     guarded.admin("token", "revoke", "alice", "ci", code=3)
     other = Client(urls[1], second["token"])
     check_equal(other.ask("GET", "/v1/keys/app/far/k").body, b"w")
-    guarded.admin("access", "rm", "alice")
+    guarded.admin("access", "rm", "alice", "--keep-others")
     await_status(other, "/v1/keys/app/far/k", 401)
 
 
@@ -75,7 +75,7 @@ def test_a_token_expires_together_with_its_watches(workspace: lib.Workspace) -> 
 
 
 def test_changed_and_foreign_tokens_are_refused(workspace: lib.Workspace) -> None:
-    guarded = Guarded(workspace, console=CONSOLE)
+    guarded = Guarded(workspace, console=CONSOLE, insecure="yes")
     node = guarded.cluster.nodes[1]
     url, token = console_url(node), new_token(guarded, "admin")["token"]
     foreign = os.path.join(workspace.path, "foreign.key")

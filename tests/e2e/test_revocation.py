@@ -183,7 +183,7 @@ def test_removing_a_principal_ends_its_sessions_in_every_group(workspace: lib.Wo
         (b"alice", {b"alice": 0, b"bob": 2, b"anyone": 2}),
         (b"anyone", {b"alice": 0, b"bob": 2, b"anyone": 0}),
     ):
-        guarded.admin("access", "rm", removed.decode())
+        guarded.admin("access", "rm", removed.decode(), "--keep-others")
         for group in GROUPS:  # nothing is written to group 2 meanwhile
             until(
                 lambda: owners(group)[removed] == 0,

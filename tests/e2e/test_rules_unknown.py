@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import time
+from typing import Any
 from pathlib import Path
 
 import zmq
@@ -19,6 +20,13 @@ import dongting_client as dongting
 
 REFUSED = 76
 NOT_READY = 69
+
+# Otherwise a node that wrongly believes that there are no rules would still serve nobody.
+OPEN: dict[str, Any] = {"insecure": "yes"}
+
+
+def own_key(guarded: Guarded) -> str:
+    return os.path.join(guarded.home, ".config/dongting/key")
 
 
 def stranger(guarded: Guarded) -> str:
@@ -55,7 +63,7 @@ def reads(guarded: Guarded, key: str) -> bool:
 
 def test_a_node_that_starts_serves_no_stranger(workspace: lib.Workspace) -> None:
     """The stranger asks from before the start, with and without the file in which the node remembers the rules."""
-    guarded = Guarded(workspace)
+    guarded = Guarded(workspace, **OPEN)
     guarded.admin(
         "access", "grant", "anyone", "read", "public"
     )  # so that the handshake lets it through
@@ -85,7 +93,7 @@ def test_a_node_that_starts_serves_no_stranger(workspace: lib.Workspace) -> None
 
 
 def test_a_node_without_groups_gets_the_rules_and_every_change(workspace: lib.Workspace) -> None:
-    guarded = Guarded(workspace, spare=1)
+    guarded = Guarded(workspace, spare=1, **OPEN)
     alice, nobody = guarded.add("alice", "read far"), stranger(guarded)
     start_joiner(guarded, "none")
     check_denied(guarded, nobody, "node", "settings")
@@ -110,7 +118,7 @@ def test_a_node_without_groups_gets_the_rules_and_every_change(workspace: lib.Wo
 def test_a_node_without_groups_asks_its_members_though_it_is_among_them(
     workspace: lib.Workspace,
 ) -> None:
-    guarded = Guarded(workspace, spare=1)
+    guarded = Guarded(workspace, spare=1, **OPEN)
     cluster, nobody = guarded.cluster, stranger(guarded)
     members = " ".join(
         f"{number}={cluster.peer[number]},{cluster.service[number]}" for number in (1, 2)
@@ -123,7 +131,7 @@ def test_a_node_without_groups_asks_its_members_though_it_is_among_them(
 def test_a_node_among_its_members_hears_them_though_it_shares_a_group_with_another(
     workspace: lib.Workspace,
 ) -> None:
-    guarded = Guarded(workspace, spare=2)
+    guarded = Guarded(workspace, spare=2, **OPEN)
     cluster, alice = guarded.cluster, guarded.add("alice", "read far")
     places = {
         number: f"{number}={cluster.peer[number]},{cluster.service[number]}" for number in (1, 2, 3)
@@ -145,7 +153,7 @@ def test_a_node_among_its_members_hears_them_though_it_shares_a_group_with_anoth
 def test_a_node_follows_the_rules_when_all_its_members_are_replaced(
     workspace: lib.Workspace,
 ) -> None:
-    guarded = Guarded(workspace, spare=2)
+    guarded = Guarded(workspace, spare=2, **OPEN)
     cluster, alice = guarded.cluster, guarded.add("alice", "read far")
     node = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
@@ -184,7 +192,7 @@ def test_a_node_follows_the_rules_when_all_its_members_are_replaced(
 
 def test_a_node_ignores_the_rules_of_a_founder_that_lost_its_disk(workspace: lib.Workspace) -> None:
     """The founder creates its group again. The new rules let everyone in, and have a higher index than the real ones."""
-    guarded = Guarded(workspace, spare=1)
+    guarded = Guarded(workspace, spare=1, **OPEN)
     founder, alice, nobody = (
         guarded.cluster.nodes[1],
         guarded.add("alice", "read far"),
@@ -201,7 +209,7 @@ def test_a_node_ignores_the_rules_of_a_founder_that_lost_its_disk(workspace: lib
     founder.start()
     for number in range(30):
         guarded.ask_locally(1, "put", f"key{number}", "1")
-    guarded.init("--open")
+    guarded.init(own_key(guarded), "--open")
     node.wait_log("ignoring the access rules of node 1")
     for restarts in (False, True):
         if restarts:
@@ -219,7 +227,7 @@ def test_a_node_ignores_the_rules_of_a_founder_that_lost_its_disk(workspace: lib
 
 def test_a_former_member_follows_the_rules_after_a_restart(workspace: lib.Workspace) -> None:
     """The other members knew it by its node key, which they no longer accept."""
-    guarded = Guarded(workspace, 3)
+    guarded = Guarded(workspace, 3, **OPEN)
     cluster, alice = guarded.cluster, guarded.add("alice", "read far")
     add_group_to_joiner(guarded)
     until(
@@ -252,7 +260,7 @@ def test_founders_without_groups_do_not_wait_for_rules(workspace: lib.Workspace)
 def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(
     workspace: lib.Workspace,
 ) -> None:
-    guarded = Guarded(workspace, spare=1, election_time="150ms")
+    guarded = Guarded(workspace, spare=1, election_time="150ms", **OPEN)
     nobody = stranger(guarded)
     guarded.cluster.nodes[1].stop()
     node = start_joiner(guarded, "103", wait=False)
@@ -281,7 +289,7 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(
 
 
 def test_a_founder_with_an_empty_disk_is_operated_by_no_stranger(workspace: lib.Workspace) -> None:
-    guarded = Guarded(workspace, 3)
+    guarded = Guarded(workspace, 3, **OPEN)
     nobody, node = stranger(guarded), guarded.cluster.nodes[3]
     for each in guarded.cluster.nodes.values():
         each.stop()
@@ -299,7 +307,7 @@ def test_a_founder_with_an_empty_disk_is_operated_by_no_stranger(workspace: lib.
 
 
 def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Workspace) -> None:
-    guarded = Guarded(workspace, spare=1, election_time="150ms")
+    guarded = Guarded(workspace, spare=1, election_time="150ms", **OPEN)
     node = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
     alice, nobody = guarded.add("alice", "read far"), stranger(
@@ -324,7 +332,7 @@ def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Work
 
 
 def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Workspace) -> None:
-    guarded = Guarded(workspace)
+    guarded = Guarded(workspace, **OPEN)
     alice, nobody = guarded.add("alice", "read far"), stranger(guarded)
     guarded.admin("group", "add", "103")
     guarded.admin("mount", "far", "103")
@@ -332,7 +340,7 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
     backup, stolen = os.path.join(workspace.path, "backup"), os.path.join(workspace.path, "stolen")
     guarded.admin("--group", "103", "snapshot", "save", backup)
     node = guarded.cluster.nodes[2] = workspace.node(
-        "restored", start=False, groups=103, cluster_key=guarded.cluster_key
+        "restored", start=False, groups=103, cluster_key=guarded.cluster_key, **OPEN
     )
     lib.run(
         [
@@ -370,7 +378,7 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
 def restore_directory(guarded: Guarded, source: str, name: str, *flags: str) -> str:
     """Restore a data directory, and start the new node in the place of node 2. Returns the restore's log."""
     node = guarded.cluster.nodes[2] = guarded.workspace.node(
-        name, start=False, groups=103, cluster_key=guarded.cluster_key
+        name, start=False, groups=103, cluster_key=guarded.cluster_key, **OPEN
     )
     dtd = guarded.workspace.program("dtd")
     ran = lib.run([dtd, "--restore", source, "--data-dir", node.data_dir, *flags])
@@ -381,7 +389,7 @@ def restore_directory(guarded: Guarded, source: str, name: str, *flags: str) -> 
 def test_a_restored_directory_has_the_newest_rules_that_its_node_knew(
     workspace: lib.Workspace,
 ) -> None:
-    guarded = Guarded(workspace, spare=1, election_time="300ms")
+    guarded = Guarded(workspace, spare=1, election_time="300ms", **OPEN)
     alice, bob = guarded.add("alice", "read far"), guarded.add("bob", "read far")
     old = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
@@ -433,11 +441,11 @@ def test_a_restored_directory_has_the_newest_rules_that_its_node_knew(
 def test_a_restored_directory_has_rules_that_were_made_after_the_last_write(
     workspace: lib.Workspace,
 ) -> None:
-    guarded = Guarded(workspace, spare=1, election_time="300ms")
+    guarded = Guarded(workspace, spare=1, election_time="300ms", **OPEN)
     guarded.ask_locally(1, "rm", "-r", "--yes", "@access")
     old = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
-    guarded.init()
+    guarded.init(own_key(guarded))
     alice, nobody = guarded.add("alice", "read far"), stranger(guarded)
     remembered = os.path.join(old.data_dir, "access_rules")
     until(lambda: b"read far" in open(remembered, "rb").read(), "the node saves the rules")
@@ -449,7 +457,7 @@ def test_a_restored_directory_has_rules_that_were_made_after_the_last_write(
 def test_a_node_that_nobody_answers_reports_that_its_rules_are_stale(
     workspace: lib.Workspace,
 ) -> None:
-    guarded = Guarded(workspace, spare=1, metrics="tcp://127.0.0.1:*")
+    guarded = Guarded(workspace, spare=1, metrics="tcp://127.0.0.1:*", **OPEN)
     node = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
 
@@ -470,7 +478,7 @@ def test_a_node_that_nobody_answers_reports_that_its_rules_are_stale(
 
 
 def test_a_node_without_groups_accepts_one_while_its_referral_leads_nowhere(workspace):
-    guarded = Guarded(workspace, spare=1)
+    guarded = Guarded(workspace, spare=1, **OPEN)
     start_joiner(guarded, "none")
     own = f"2={guarded.cluster.peer[2]},{guarded.cluster.service[2]}"
     guarded.cluster.nodes[1].pause()

@@ -159,6 +159,7 @@ def test_the_directory_stays_in_the_group_of_the_leases(workspace: Workspace) ->
     for command in (
         ("move-subtree", "app.etcd", "--to", "2"),
         ("move-subtree", "app", "--to", "2"),
+        ("mount", "app.etcd.key", "2"),
     ):
         ran = node.ctl(*command, code=4)
         check("an etcd gateway keeps its keys in app.etcd" in ran.err, ran.err)

@@ -54,7 +54,17 @@ static int s_read_head (const dtkv_loading_t *loading, msgpack_slice_t *rest)
                : DT_ERR_CORRUPT;
 }
 
+static int s_admit_mount (dtkv_context_t *context, const dtkv_request_t *mount,
+                          const dtkv_node_t *node)
+{
+    (void) node;
+    return context->tree->has_level_13
+               ? dtkv_tracks_admit_leaving (context->tree, &mount->path, context->why)
+               : 0;
+}
+
 static const dtkv_hooks_t s_hooks = {
+    .admit_mount = s_admit_mount,
     .after_entry = s_after_entry,
     .write_head = s_write_head,
     .head_bytes_max = s_head_bytes_max,
