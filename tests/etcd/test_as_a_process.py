@@ -6,7 +6,6 @@ import os
 import socket
 import ssl
 import subprocess
-import urllib.error
 
 from etcd_lib import Gateway, need, program
 import lib
