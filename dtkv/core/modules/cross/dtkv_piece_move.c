@@ -107,6 +107,7 @@ static int s_depart (dtkv_context_t *context, const dtkv_request_t *request)
             return dtkv_reply_nil (context, DTKV_SUCCESS);
         }
     }
+    context->tested = NULL; // A move loses no key.
     return code ? dtkv_reply_nil (context, code)
                 : dtkv_piece_remove (context, request->piece.role, from, PROTOCOL_FLAG_RECURSIVE);
 }
