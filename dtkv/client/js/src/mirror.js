@@ -62,7 +62,8 @@ export class Mirror {
     this.#due = false;
     this.#client.enter(() => this.#subtree.advance());
     if (value !== undefined && this.error && this.error.message !== error?.message) {
-      this.#warn(`keeps its last value: ${this.error.message}`);
+      const state = this.#subtree.over ? 'has ended' : 'keeps its last value';
+      this.#warn(`${state}: ${this.error.message}`);
     }
     if (this.#subtree.over) this.#release();
     this.#waiters.wake();

@@ -81,7 +81,8 @@ class Mirror:
         if old.ended or all(a is b for a, b in zip(old, new)):
             return
         if new.error and old.value is not UNLOADED and str(new.error) != str(old.error):
-            log.warning("the mirror of %r keeps its last value: %s", self.path, new.error)
+            state = "has ended" if new.ended else "keeps its last value"
+            log.warning("the mirror of %r %s: %s", self.path, state, new.error)
         self.status = new
         self._reported.resolve(None)
         self._reported = Promise(self._engine.kernel)
