@@ -38,7 +38,7 @@ EXAMPLE = re.compile(
 )
 CONNECT = 'import dongting\nstore = dongting.connect("127.0.0.1:9332")\n'
 # Indexes, cursors, times and tokens.
-VARYING = re.compile(r"(?<=index )\d+|@\d+|\d{4}-\S+Z|^\d[\d.,]*|\b[0-9a-f]{16}\b", re.M)
+VARYING = re.compile(r"(?<=index )\d+|@[0-9a-f]+\b|\d{4}-\S+Z|^\d[\d.,]*|\b[0-9a-f]{16}\b", re.M)
 
 
 def commands_of(text):

@@ -343,7 +343,7 @@ def test_large_values_do_not_cut_lists(workspace: lib.Workspace) -> None:
         ([f"d/k{number}" for number in range(6)], 1000000),
     )
     one = http_.get("/v1/keys/d/?values&limit=5").json()
-    check_equal((len(one["items"]), one["next"]), (1, "k0"), "a page with values")
+    check_equal((len(one["items"]), one["next"][:4]), (1, "k0//"), "a page with values")
 
 
 def test_a_large_directory_is_quick(workspace: lib.Workspace) -> None:
@@ -360,8 +360,8 @@ def test_a_large_directory_is_quick(workspace: lib.Workspace) -> None:
     )
     page = http_.get("/v1/keys/big/?limit=200&after=k050000&values").json()
     check_equal(
-        (len(page["items"]), page["items"][0]["value"], page["next"]),
-        (200, {"text": "50001"}, "k050200"),
+        (len(page["items"]), page["items"][0]["value"], page["next"][:9]),
+        (200, {"text": "50001"}, "k050200//"),
     )
     lib.in_time(1, [lambda: http_.get("/v1/keys/?match=K09999")] * 3, "a search through all")
     found = [item["name"] for item in http_.items("/v1/keys/?match=BIG/k09999&limit=4")]
@@ -414,7 +414,7 @@ def test_who_missed_something_is_told(workspace: lib.Workspace) -> None:
     for number in range(40):
         http_.put("/v1/keys/k", bytes([97 + number % 26]) * 8000)
     events = Events(http_, "/v1/watch/k", Last_Event_ID=heard.id)
-    check_equal(events.until("missed"), {"after": int(heard.id.split(".")[1])})
+    check_equal(events.until("missed"), {"after": int(heard.id.split(".")[1].split("@")[0])})
     events.until("begin")
     check_equal(told(events.until("state")), ["k=" + "n" * 8000])
     events.until("end")

@@ -148,8 +148,8 @@ def test_keys(workspace):
         page.try_out("--from 48", until="grep db2 output")
         page.before("--cursor", "dtctl group add 2; dtctl move-subtree app.db --to 2")
         page.try_out("--cursor", until=change)
-        cursor = re.findall(r"^1\.(\d+),2\.(\d+):db", page.shell("cat output"), re.M)[-1]
-        page.placeholders.update(zip(("57", "40"), cursor))
+        cursor = re.findall(r"^1\.(\d+),2\.(\d+):db@(\w+)", page.shell("cat output"), re.M)[-1]
+        page.placeholders.update(zip(("57", "40", "c7"), cursor))
         page.shell("dtctl put app.db.host later")
         page.try_out("--cursor --from", until="grep later output")
         page.before("lock --list")

@@ -37,6 +37,7 @@ def test_a_waiting_worker_hears_of_everything_that_ends_its_wait(workspace):
 
     check_equal(wait_for(lambda token: queue.call(Op.TAKE_END, ["t.q", token])).code, NOT_HELD)
     check_equal(wait_for(lambda _: queue.call(Op.QUEUE_REMOVE, ["t.q"])).code, NOT_FOUND)
+    queue.node.ctl("queue", "add", "t", "q")
     page = wait_for(lambda _: queue.publish(0, 1)).body
     check(page[1:4] == [1, 1, 0] and page[4][0][1] == [value(0)], "a new message")
     retry = wait_for(lambda _: queue.call(Op.SETTLE, ["t.q", page[0], FAIL, 0, 1, 50])).body

@@ -57,7 +57,7 @@ def test_a_queue_is_added_changed_moved_and_removed(workspace: Workspace) -> Non
     check_equal(worker.getresponse().status, 404)
     queue.do("take", 404, queue_id=taken["queue_id"])
     check_equal(api(404, "GET queues/t/q")["outcome"], "not done")
-    check_equal(attempts(queue.take()), [(1, 1)])
+    check_equal(attempts(queue.add().take()), [(1, 1)])
     api(404, f"DELETE queues/t/q?queue_id={taken['queue_id']}")
 
 

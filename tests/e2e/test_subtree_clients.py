@@ -3,6 +3,7 @@
 tests/clients/cases/subtrees.json has the case for locks and owned keys, on three nodes with access rules.
 """
 
+import contextlib
 import json
 import os
 import re
@@ -35,12 +36,15 @@ for (const group of groups) {
   const lock = await store.lock('app.m.l', { ttl: 300000 });
   const above = store.watch('app', { moves: true });
   await above.ready();
-  const paths = [];
-  for await (const { path } of store.list('app', { recursive: true })) {
-    if (path.startsWith('app.m.l') || paths.push(path) !== 2) continue;
-    execFileSync(dtctl, ['--endpoint', endpoint, 'move-subtree', 'app.m', '--to', group]);
-  }
-  console.log(JSON.stringify(paths));
+  const list = async (interrupt) => {
+    const paths = [];
+    for await (const { path } of store.list('app', { recursive: true })) {
+      if (!path.startsWith('app.m.l') && paths.push(path) === 2) interrupt?.();
+    }
+    return paths;
+  };
+  const move = () => execFileSync(dtctl, ['--endpoint', endpoint, 'move-subtree', 'app.m', '--to', group]);
+  console.log(JSON.stringify([await list(move).catch((error) => error.code), await list()]));
   for await (const { type, path } of above) {
     if (type === 'missed') throw new Error('the watch has missed changes');
     if (path === 'app.m') break;
@@ -172,11 +176,14 @@ def test_python_lists_a_subtree_that_moves(workspace):
     with dongting.connect(node.endpoint, timeout=60) as store:
         for group in (2, 1):
             paths = []
-            for item in store.list("app", recursive=True):
-                paths.append(item.path)
-                if len(paths) == 2:
-                    move(node, group)
-            check_equal(paths, LISTED)
+            with contextlib.suppress(dongting.Compacted):
+                for item in store.list("app", recursive=True):
+                    paths.append(item.path)
+                    if len(paths) == 2:
+                        move(node, group)
+                raise lib.Failure("the listing has gone on in another state")
+            check_equal(paths, LISTED[: len(paths)])
+            check_equal([item.path for item in store.list("app", recursive=True)], LISTED)
     # Group 2 keeps a mount point that leads nowhere.
     with dongting.connect(node.endpoint, timeout=60, group=2) as store:
         for values in (True, False):
@@ -194,7 +201,7 @@ def test_javascript_follows_a_subtree(workspace):
         "1",
     ]
     ran = lib.run(["node", "--input-type=module", "-e", JS_LISTING, *arguments])
-    check_equal([json.loads(line) for line in ran.lines], [LISTED, LISTED])
+    check_equal([json.loads(line) for line in ran.lines], [["COMPACTED", LISTED]] * 2)
     follow_with_broken_connections(workspace, ["node", os.path.join(JS, "test/runner.js")])
 
 
@@ -229,7 +236,7 @@ def test_watches_above_a_subtree_do_not_notice_its_moves(workspace):
     again = Events(Http(node), f"/v1/watch/app/?after={quote(events.id)}")
     check_equal(told(again.until("change")), ["app/m/k=4"])
     check(again.until("change")["changes"][0]["removed"], "the removal follows")
-    check(re.fullmatch(r"2\.\d+", again.id), f"the id {again.id} has one group again")
+    check(re.fullmatch(r"2\.\d+@\w+", again.id), f"the id {again.id} has one group again")
 
 
 def test_dtctl_and_the_console_follow_a_subtree(workspace):

@@ -148,7 +148,7 @@ def test_a_long_poll_gives_each_change_once_or_says_that_it_cannot(workspace):
         pages.append([item["name"] for item in page["items"]])
     check_equal(sum(pages, []), [f"{i}{k}" for i in range(8) for k in "ab"])
     check(len(pages) > 1 and all(len(names) % 2 == 0 for names in pages), pages)
-    node.ctl("forget", page["next"].split(".")[1])
+    node.ctl("forget", page["next"].split(".")[1].split("@")[0])
     for cursor in first["next"], "1.999999", "7.1":
         client(410, "GET watch/app", after=cursor)
 

@@ -86,7 +86,7 @@ def disturb_one_order(relay, node, direct):
         direct(200, "POST jobs/shop/orders/shipping", {"do": "end", "token": taken["token"]})
 
     def forget():
-        node.ctl("forget", direct(200, "GET watch/shop")["next"].split(".")[1])
+        node.ctl("forget", direct(200, "GET watch/shop")["next"].split(".")[1].split("@")[0])
 
     relay.lose_reply("publish")
 
@@ -203,7 +203,9 @@ def test_the_pub_bridge_survives_its_node_and_reports_missed_changes(workspace):
     for value in "abc":  # The poll in flight cannot return all of this.
         Simple(others[0])(201, f"PUT keys/app/{value}", bytes(700_000))
     put("6", "7")
-    cluster.ctl("forget", Simple(others[0])(200, "GET watch/app")["next"].split(".")[1])
+    cluster.ctl(
+        "forget", Simple(others[0])(200, "GET watch/app")["next"].split(".")[1].split("@")[0]
+    )
     Simple(others[0])(200, "GET keys/app/n")  # That node has forgotten it too.
     bridge.send_signal(signal.SIGCONT)
     check_equal([receive(), receive()], ["reset", "7"])
