@@ -72,7 +72,7 @@ foreach (bug no-stickiness restart-forgets-promise lease-without-drift lease-thr
              clocks-not-compared single-quorum-in-joint commit-old-term read-round-reused
              lease-while-asleep promise-shared wake-up-lost needed-node-waits catch-up-too-slow
              repairing-votes repairing-counts strangers-disk-votes lease-without-guard
-             time-stands-still time-of-another-log)
+             time-stands-still time-of-another-log lease-of-own-timeout)
     raft_planted (${bug})
 endforeach ()
 raft_planted (level-not-asked --upgrades)

@@ -341,6 +341,10 @@ void cluster_start (cluster_t *self, cluster_node_t *node)
                     node->lost_until && node->lost_unknown ? UINT64_MAX : node->lost_until,
             },
     };
+    // As in a rolling change of the setting, each life of a node has its own election timeout.
+    if (self->scheme.kind == SCHEME_BLIND && self->options.seed % 4 == 3 && options.seed % 3 != 0) {
+        options.election_timeout_ms /= 3;
+    }
     options.log_hold_times = options.seed % 3 == 0 ? 1000 : 0;
     options.catch_up_rate = self->catch_up_rate;
     cluster_readers_set (self, &options);

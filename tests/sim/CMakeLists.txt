@@ -185,7 +185,7 @@ sim_preset (cluster SAMPLE 10 MANY 20 LONG 500
     PLANTED ${store_bugs} no-noop truncate-on-stale-append commit-uncapped vote-before-durable no-stickiness
             config-not-rolled-back settings-dropped stranger-not-told lease-while-asleep promise-shared
             removed-forgotten older-vote-believed cluster-time-from-boot expiry-forgotten time-stands-still
-            leadership-told-early lease-of-own-timeout)
+            leadership-told-early)
 sim_preset (access SAMPLE 4 MANY 30 LONG 300
     PLANTED unknown-rules-are-none rules-forgotten rules-asked-once seeds-not-asked catalog-rules-ignored
             catalog-rules-kept rule-changes-unchecked publisher-settles)

@@ -7,6 +7,7 @@
 
 #include "dtkv/core/tree/dtkv_access.h"
 #include "tests/sim/sim_generator_internal.h"
+#include "transport/protocol/protocol_index.h"
 
 #define PICK(self, array) ((array)[sim_generator_below (self, sizeof (array) / sizeof *(array))])
 
@@ -255,7 +256,10 @@ static bool s_number (sim_generator_t *self, sim_word_t word, uint64_t *number)
     } else if (sim_word_is (word, "$index")) {
         *number = about->index;
     } else if (sim_word_is (word, "$index+")) {
-        *number = about->index + (UINT64_C (1) << sim_generator_below (self, 44));
+        // Once the index is ahead of the clock, a revival covers only lost raises below its leap.
+        const uint64_t bits = sim_generator_below (self, 44);
+        *number = about->index +
+                  (UINT64_C (1) << (about->index >= PROTOCOL_INDEX_LEAPT ? bits % 36 : bits));
     } else if (sim_word_is (word, "$group")) {
         *number = about->group;
     } else if (sim_word_is (word, "$holder")) {
