@@ -387,7 +387,7 @@ export function touch(path, ttl, options = {}) {
 /** What compareAndSet compares, in the order of the protocol's numbers. */
 const expectations = ['value', 'version', 'index'];
 
-/** The other members of what put, remove and list return. */
+/** The other members of what put, remove, stat and list return. */
 const besideExpectations = [
   'created',
   'previous',
@@ -396,6 +396,16 @@ const besideExpectations = [
   'directory',
   'lock',
   'temporary',
+  'topic',
+  'createIndex',
+  'modifyIndex',
+  'childVersion',
+  'createTime',
+  'modifyTime',
+  'writer',
+  'owner',
+  'ttl',
+  'left',
 ];
 
 /**
@@ -412,13 +422,11 @@ function conditionsOf(expected) {
       `the condition of compareAndSet must be ${form}, not { ${Object.keys(expected).join(', ')} }`,
     );
   }
-  const others = Object.keys(expected).filter((name) => !present.includes(name));
-  if (
-    others.length &&
-    (present.length > 1 || others.some((name) => !besideExpectations.includes(name)))
-  ) {
+  const known = [...expectations, ...besideExpectations];
+  const other = Object.keys(expected).find((name) => !known.includes(name));
+  if (other !== undefined) {
     throw new TypeError(
-      `compareAndSet cannot compare "${others[0]}"; pass only what must match, such as { value, version }`,
+      `compareAndSet cannot compare "${other}"; pass only what must match, such as { value, version }`,
     );
   }
   if (present.some((name) => expected[name] === undefined)) {

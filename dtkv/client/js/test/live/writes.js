@@ -51,7 +51,7 @@ const keeping = { keepTtl: true, ttl: 900000, previous: true };
 assert.equal(String((await store.put('kept.old', '2', keeping)).previous?.value), '1');
 const { results } = await store.transaction({ then: [op.put('kept.new', '2', keeping)] });
 assert.equal(results[0].created, true);
-assert.ok(await store.compareAndSet('kept.old', { value: '2' }, '3', keeping));
+assert.ok(await store.compareAndSet('kept.old', { value: '2' }, '3', { keepTtl: true }));
 assert.equal((await store.stat('kept.old'))?.ttl, 100000);
 assert.equal((await store.stat('kept.new'))?.ttl, 900000);
 await store.transaction({
@@ -81,6 +81,9 @@ for (const read of /** @type {(() => Promise<any>)[]} */ ([
   assert.equal(await store.compareAndSet('seen.k', seen, 'three'), false, String(read));
   assert.equal(await store.getText('seen.k'), 'two');
 }
+const overtaken = /** @type {any} */ (await store.stat('seen.k'));
+await store.put('seen.k', 'two');
+assert.equal(await store.compareAndSet('seen.k', overtaken, 'three'), false);
 for (const half of [
   { value: 'two', version: 1 },
   { value: 'one', version: 2 },
@@ -91,7 +94,7 @@ for (const half of [
 }
 
 // The guard of an operation holds for its transaction. The result of a failed tryLock is not a guard.
-await store.put('seen.k', 'unguarded', { guard: undefined });
+await assert.rejects(store.put('seen.k', 'unguarded', { guard: undefined }), TypeError);
 const lock = await other.tryLock('seen.lock', { timeout: 0 });
 const guarded = { guard: lock };
 await store.transaction({ then: [op.put('seen.k', 'guarded', guarded)] }, guarded);
