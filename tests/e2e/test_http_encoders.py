@@ -81,9 +81,10 @@ def test_null_is_absent_and_empty_lists_and_maps_are_alike(workspace):
     for word in "do", "verb":
         publish = {word: "publish", "path": "t", "messages": messages, "value": None}
         put = {word: "put", "path": "k", "value": value, "keep_ttl": None}
-        body = {"if": {}, "then": [publish, put], "else": None, "once": None}
+        body = {"if": {}, "then": [publish, put], "else": None}
         check("succeeded" not in client(200, "POST transaction", body), "else counts as absent")
         client(400, "POST transaction", {"then": [{**put, "value": None}]})
+        client(400, "POST transaction", {**body, "once": None})
     check_equal([m["value"] for m in client(200, "GET messages/t")["items"]], [None, b"x"] * 2)
     for test in "index", "lock", "value", "exists":  # A condition must not vanish.
         client(400, "POST transaction", {"if": [{"path": "k", test: None}]})
