@@ -471,7 +471,6 @@ def test_backup(workspace):
         page.before("survivors", "mkdir -p survivors var/lib/dongting; mv node3 node4 survivors")
         page.before("--salvage", "rm -r restored; mv node5 var/lib/dongting/damaged")
         page.before("snapshot save", "rm -r restored")
-        page.placeholders["DIR"] = "snapshots"
 
 
 if __name__ == "__main__":

@@ -182,6 +182,20 @@ def test_an_import_merges_types(workspace: lib.Workspace) -> None:
     _holds(node, "i", merged)
 
 
+def test_an_import_changes_a_type_only_if_its_source_has_types(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    _apply(node, {"a": "auto", "n": 1}, "o")
+    files = os.path.join(workspace.path, "files")
+    node.ctl("export", "o", files)
+    _apply(node, {"a": 4, "n": True}, "i")
+    node.ctl("import", files, "--to", "i")
+    _holds(node, "i", {"a": "auto", "n": 1})
+    os.remove(f"{files}/%25types.dtkey")
+    workspace.file("files/n", b"many")
+    check("has the type number" in node.ctl("import", files, "--to", "i", code=2).err, "a misfit")
+    _holds(node, "i", {"a": "auto", "n": 1})
+
+
 def test_an_export_removes_the_types_of_an_earlier_one(workspace: lib.Workspace) -> None:
     node = workspace.node()
     files = os.path.join(workspace.path, "files")

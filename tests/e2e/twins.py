@@ -319,7 +319,8 @@ class Twins:
     def apply(self):
         path = self.chance.choice(("app", self.directory()))
         flags = self.chance.choice(((), ("--prune",)))
-        text = json.dumps(self.document(path)).encode()
+        # A move between groups does not carry a name's place in a stored order.
+        text = json.dumps(self.document(path), sort_keys=True).encode()
         self.write(None, "apply", "-", "--format", "json", "--to", path, *flags, stdin=text)
 
     def operation(self):

@@ -28,6 +28,7 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/service/tree/document_import.h"
+#include "dtkv/service/tree/document_types.h"
 
 enum { S_REFUSALS_PRINTED = 20 };
 
@@ -59,6 +60,8 @@ typedef struct {
     FILE *acked;      // log of acknowledged keys, NULL: none
     bool acked_failed;
     document_import_t *types;
+    json_t *misfits;   // Keys whose present types refuse their new values. Under the lock.
+    bool is_repeating; // Those are being written again, now that they have the source's types.
     pthread_mutex_t lock;
     pthread_cond_t changed;
     s_counts_t counts;
@@ -134,6 +137,9 @@ static void s_answered (void *user, const dt_result_t *result)
     pthread_mutex_lock (&self->lock);
     if (dt_code_is_success (result->code) || (write->directory && result->code == DT_DIR_EXISTS)) {
         s_acknowledged (self, write);
+    } else if (result->code == DT_INVALID_VALUE && !write->directory && !self->is_repeating) {
+        document_import_wrote (self->types, dt_bytes (write->key, write->key_bytes));
+        document_map_set (&self->misfits, dt_bytes (write->key, write->key_bytes), json_true ());
     } else {
         switch (dtctl_exit_of_result (result->code, result)) {
         case DTCTL_EXIT_UNAVAILABLE:
@@ -454,7 +460,7 @@ static int s_exit (s_import_t *self)
         return DTCTL_EXIT_ERROR;
     }
     if (counts->refused) {
-        return self->refused_exit;
+        return self->refused_exit ? self->refused_exit : DTCTL_EXIT_ERROR;
     }
     return self->skipped && !dtctl_args_has (&self->dtctl->args, "skip-ok") ? DTCTL_EXIT_ERROR
                                                                             : DTCTL_EXIT_OK;
@@ -475,6 +481,24 @@ static int s_look (s_import_t *self)
     dtctl_walk_destroy (&walk);
     dt_buffer_clear (&self->key);
     return document_import_begin (self->types);
+}
+
+static void s_repeat_misfits (s_import_t *self)
+{
+    dtctl_walk_t *walk = dtctl_walk_new (self->root[0] ? self->root : "/", self->follow);
+    dtctl_walk_entry_t entry;
+    bool going = walk != NULL;
+    self->is_repeating = true;
+    while (going && !dtctl_interrupted () && dtctl_walk_next (walk, &entry)) {
+        if (entry.kind == DTCTL_WALK_FILE || entry.kind == DTCTL_WALK_LINK) {
+            const dt_bytes_t key = s_key (self, &entry);
+            if (json_object_deln (self->misfits, key.data, key.bytes) == 0) {
+                going = s_take (self, &entry) && s_counts (self).stop_exit == 0;
+            }
+        }
+    }
+    s_drain (self);
+    dtctl_walk_destroy (&walk);
 }
 
 static void s_run (s_import_t *self, dtctl_walk_t *walk)
@@ -502,6 +526,13 @@ static void s_run (s_import_t *self, dtctl_walk_t *walk)
         self->counts.unserved += rc != 0 && rc != DTCTL_EXIT_UNKNOWN;
         self->counts.stop_exit = rc ? rc : self->counts.stop_exit;
     }
+    if (self->misfits && self->counts.stop_exit == 0) {
+        client_open_wait_in_line (self->dtctl->client, true);
+        s_repeat_misfits (self);
+        client_open_wait_in_line (self->dtctl->client, false);
+    }
+    self->counts.refused += json_object_size (self->misfits); // Their files were not reached again.
+    json_decref (self->misfits);
     document_import_destroy (&self->types);
 }
 
