@@ -247,7 +247,8 @@ static s_world_t *s_world_new (int run, uint32_t sessions_max, uint32_t level)
     kv_model_guard_by (self->model, &self->guard);
     self->level = level;
     const dtkv_agreed_t agreed = {.reply_shares = true,
-                                  .has_level_11 = level >= DT_LEVEL_CORRECTIONS};
+                                  .has_level_11 = level >= DT_LEVEL_CORRECTIONS,
+                                  .has_level_13 = level >= DT_LEVEL_SAFE_DEFAULTS};
     dtkv_store_agree (self->store, &agreed);
     dtkv_store_agree (self->replica, &agreed);
     kv_model_agree (self->model, &agreed);
