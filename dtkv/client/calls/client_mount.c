@@ -354,19 +354,20 @@ static int s_mount (s_mount_t *self, uint32_t group)
     if (!self->mounted && !can_skip) {
         client_handover_separate (&handover, holder_index, self->warning);
     }
-    code = s_prepare (self, group, &left);
+    // This comes first, so that the directory has no index that the holder could have given out too.
+    code = !self->mounted && can_skip ? s_skip_ahead (self, group, holder_index) : 0;
+    code = code && code != DT_MOVED ? code : s_prepare (self, group, &left);
     if (code) {
         return code;
     }
     if (takes_over && !can_skip) {
         client_handover_raise (&handover, self->warning);
     }
-    code = can_skip && !self->mounted ? s_skip_ahead (self, group, holder_index) : 0;
     const s_request_t mount = {.operation = DT_OPERATION_MOUNT,
                                .flags = self->options.flags & (DT_PARENTS | DT_RECURSIVE),
                                .has_group = true,
                                .group = group};
-    code = code ? code : s_ask (self, self->holder, &mount);
+    code = s_ask (self, self->holder, &mount);
     if (code && self->made_index && self->result && self->result->outcome == DT_OUTCOME_NOT_DONE) {
         s_clean_up (self, group);
     }
