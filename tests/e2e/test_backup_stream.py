@@ -6,7 +6,6 @@ import gzip
 import os
 import re
 import shutil
-import signal
 import subprocess
 import tarfile
 from pathlib import Path

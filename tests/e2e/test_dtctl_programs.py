@@ -104,7 +104,7 @@ def test_a_watched_file_follows_values_types_and_names(workspace: lib.Workspace)
         ("put shop.sql.host b", "b:$"),
         ("put shop.d.m.a%2Eb null\nput shop.d.m.a-b 1", "b:a.b=null;a-b=1;$"),
         ("""put shop.d.m.%types '{"null":["a%2Eb"]}'""", "b:a.b=;a-b=1;$"),
-        ("put shop.d.m.a%2Eb x", "b:a.b=x;a-b=1;$"),
+        ("""put shop.d.m.a%2Eb x\nput shop.d.m.%types '{"null":["a%2Eb"]}'""", "b:a.b=x;a-b=1;$"),
         ("put shop.d.m.a%2Eb null", "b:a.b=;a-b=1;$"),
         ("rm shop.d.m.a%2Eb\nput shop.d.m.c 2", "b:a-b=1;c=2;$"),
         ("rm shop.d.m.c\nput shop.d.l k", "b:k,a-b=1;$"),
