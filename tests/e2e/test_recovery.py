@@ -137,6 +137,7 @@ def test_nodes_that_missed_a_sharded_restore_are_named_and_mended(workspace: Wor
         for node in new.nodes.values():
             node.kill()
             node.data_dir += order
+            node.is_new = True
         restore_backup(last, backup)
         if order == "before":
             last.start(wait=False).wait_log("clients at", last.log_start)
