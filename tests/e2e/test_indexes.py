@@ -81,5 +81,26 @@ def test_the_audit_log_has_the_index_of_a_write_after_a_move(workspace):
     check_equal(node.ctl("get", "shop.price").text, "2")
 
 
+def test_status_and_backups_print_the_index_of_the_present(workspace):
+    node = workspace.node()
+    node.ctl("put", "-p", "shop.price", "1")
+    node.ctl("move-subtree", "shop", "--to", "new")
+    node.ctl("put", "shop.price", "2")
+    backup = os.path.join(workspace.path, "backup")
+    printed = [
+        node.ctl(*command.split(), "-o", "json").records()[-1][field]
+        for command, field in (
+            ("--group 2 status", "applied_index"),
+            ("--group 2 cluster", "commit_index"),
+            ("--group 2 snapshot take", "index"),
+            (f"backup save {backup}", "index"),
+            (f"backup verify {backup}", "index"),
+        )
+    ]
+    node.ctl("put", "shop.price", "3")
+    for index in printed:
+        check_equal(node.ctl("get", "shop.price", "--at", str(index)).text, "2", printed)
+
+
 if __name__ == "__main__":
     lib.main(globals())

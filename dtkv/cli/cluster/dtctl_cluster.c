@@ -84,7 +84,8 @@ static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node
         dtctl_output_simple (out,
                              "%-4" PRIu32 " %-9s term %-5" PRIu64 " applied %-10" PRIu64
                              " lag %-8" PRIu64 " %-16s %s",
-                             member->id, role, state->term, state->applied_index, lag,
+                             member->id, role, state->term,
+                             state->applied_index + state->index_offset, lag,
                              admin_node_condition (state), member->service);
     } else { // a lag of 0 would look like one that has everything
         dtctl_output_simple (out, "%-4" PRIu32 " %-9s term %-5s applied %-10s lag %-8s %-16s %s",
@@ -96,8 +97,8 @@ static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node
     dtctl_output_text (out, "role", role);
     dtctl_output_bool (out, "answers", state->answers);
     dtctl_output_number (out, "term", state->term);
-    dtctl_output_number (out, "commit_index", state->commit_index);
-    dtctl_output_number (out, "applied_index", state->applied_index);
+    dtctl_output_number (out, "commit_index", state->commit_index + state->index_offset);
+    dtctl_output_number (out, "applied_index", state->applied_index + state->index_offset);
     dtctl_output_number (out, "lag", lag);
     dtctl_output_id (out, "digest", state->digest);
     dtctl_output_text (out, "health", admin_node_condition (state));

@@ -1,5 +1,6 @@
 // dtctl_node - the commands about a node: ping, status, info.
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 #include "dtkv/cli/text/dtctl_msgpack.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/service_retry.h"
+#include "dtkv/service/cluster/admin_node.h"
 
 static int dtctl_ping (dtctl_t *self)
 {
@@ -50,8 +52,9 @@ static int dtctl_ping (dtctl_t *self)
     return rc;
 }
 
-// One item of status, as a field of one JSON object or as a row of its own.
-static void s_status_item (dtctl_t *self, const dt_status_item_t *item)
+// One item of status, as a field of one JSON object or as a row of its own. Positions in the log
+// are shown as the indexes that other commands take.
+static void s_status_item (dtctl_t *self, const dt_status_item_t *item, uint64_t index_offset)
 {
     dtctl_output_t *out = self->out;
     bool json = dtctl_output_format (out) == DTCTL_FORMAT_JSON;
@@ -61,6 +64,9 @@ static void s_status_item (dtctl_t *self, const dt_status_item_t *item)
     dt_buffer_append (&name, "", 1);
     if (item->kind == DT_STATUS_TEXT && !json) {
         dtctl_text_escape (&value, item->text.data, item->text.bytes);
+    } else if (item->kind == DT_STATUS_UNSIGNED && item->number > 0 &&
+               fnmatch ("*_index", (const char *) name.data, 0) == 0) {
+        dt_buffer_printf (&value, "%" PRIu64, item->number + index_offset);
     } else if (item->kind == DT_STATUS_UNSIGNED && !json) {
         dt_buffer_printf (&value, "%" PRIu64, item->number);
     } else {
@@ -146,8 +152,10 @@ static int dtctl_status (dtctl_t *self)
     if (json) {
         dtctl_output_begin (self->out);
     }
+    admin_node_t state = {0};
+    admin_node_read (&state, result);
     while (dt_status_item_next (&iterator, &item)) {
-        s_status_item (self, &item);
+        s_status_item (self, &item, state.index_offset);
     }
     if (json) {
         dtctl_output_end (self->out);

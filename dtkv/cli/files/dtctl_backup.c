@@ -68,7 +68,7 @@ static void s_begin_record (dtctl_output_t *out, const backup_group_t *group)
     dtctl_output_begin (out);
     dtctl_output_id (out, "cluster_id", group->cluster_id);
     dtctl_output_number (out, "group", group->id);
-    dtctl_output_number (out, "index", group->index);
+    dtctl_output_number (out, "index", group->index + group->index_offset);
     dtctl_output_number (out, "bytes", group->bytes);
     dtctl_output_time (out, "created", group->created_ms);
 }
@@ -81,7 +81,7 @@ static void s_show_group (dtctl_t *self, const backup_group_t *group, const char
         message_bytes += group->files[i].stored.bytes;
     }
     dtctl_output_simple (out, "group %" PRIu32 ": %s, index %" PRIu64 ", %" PRIu64 " bytes",
-                         group->id, result, group->index, group->bytes);
+                         group->id, result, group->index + group->index_offset, group->bytes);
     if (message_bytes > 0) {
         dtctl_output_simple (out, ", and %" PRIu64 " bytes of messages", message_bytes);
     }
@@ -294,7 +294,8 @@ static int s_verify_file (dtctl_t *self, backup_reader_t *reader)
         dtctl_output_simple (self->out,
                              "whole: group %" PRIu32 " of cluster %" PRIu64 ", index %" PRIu64
                              ", %" PRIu64 " bytes\n",
-                             group->id, group->cluster_id, group->index, group->bytes);
+                             group->id, group->cluster_id, group->index + group->index_offset,
+                             group->bytes);
         s_begin_record (self->out, group);
         dtctl_output_end (self->out);
     }

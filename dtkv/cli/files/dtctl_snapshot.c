@@ -15,11 +15,27 @@
 #include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/cli/files/dtctl_source.h"
 #include "dtkv/cli/text/dtctl_target.h"
+#include "dtkv/client/calls/client_sync.h"
+#include "dtkv/service/cluster/admin_node.h"
 
 static const char s_save[] = "snapshot save";
 
-static int s_show (dtctl_t *self, const char *done, uint64_t index, uint64_t bytes)
+// The index that other commands take for a snapshot's position in the log; 0 if it is not known.
+static uint64_t s_index (dtctl_t *self, uint64_t position)
 {
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result = NULL;
+    admin_node_t state = {0};
+    if (client_group_status (self->client, &options, &result) == DT_SUCCESS) {
+        admin_node_read (&state, result);
+    }
+    dt_result_free (&result);
+    return state.answers ? position + state.index_offset : 0;
+}
+
+static int s_show (dtctl_t *self, const char *done, uint64_t position, uint64_t bytes)
+{
+    const uint64_t index = s_index (self, position);
     dtctl_output_simple (self->out, "%s, index %" PRIu64 ", %" PRIu64 " bytes\n", done, index,
                          bytes);
     dtctl_output_begin (self->out);
@@ -139,8 +155,8 @@ static int s_save_one (dtctl_source_t *source, const char *name)
     bool is_output = false;
     int rc = s_save_as (source, &fetch, name, &is_output);
     if (rc == 0 && is_output) {
-        dtctl_complain ("saved, index %" PRIu64 ", %" PRIu64 " bytes", fetch.taken.index,
-                        fetch.taken.bytes);
+        dtctl_complain ("saved, index %" PRIu64 ", %" PRIu64 " bytes",
+                        s_index (source->ctl, fetch.taken.index), fetch.taken.bytes);
     } else if (rc == 0) {
         rc = s_show (source->ctl, "saved", fetch.taken.index, fetch.taken.bytes);
     }

@@ -44,10 +44,13 @@ static json_t *s_show_member (const dt_group_t *config, const dt_group_node_t *m
                          member->succeeds ? s_number (member->succeeds) : json_null ());
     if (node->answers) {
         json_object_set_new (self, "term", s_number (node->term));
-        json_object_set_new (self, "commit_index", s_number (node->commit_index));
-        json_object_set_new (self, "applied_index", s_number (node->applied_index));
+        json_object_set_new (self, "commit_index",
+                             s_number (node->commit_index + node->index_offset));
+        json_object_set_new (self, "applied_index",
+                             s_number (node->applied_index + node->index_offset));
         json_object_set_new (self, "lag", s_number (reach - node->applied_index));
-        json_object_set_new (self, "compared_index", s_number (node->compared.index));
+        json_object_set_new (self, "compared_index",
+                             s_number (node->compared.index + node->index_offset));
         json_object_set_new (self, "digest", console_json_digits (node->compared.digest));
         json_object_set_new (self, "disk", console_json_text (dt_text (node->disk)));
     }

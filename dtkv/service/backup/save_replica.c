@@ -439,7 +439,7 @@ static admin_node_t s_status (const s_visit_t *self, dt_call_options_t options)
 static uint64_t s_position (const s_visit_t *self, uint64_t index)
 {
     const dt_result_t *result = &self->link->result;
-    if (index == 0 || !s_status (self, s_plain (self, 0)).has_index_offset ||
+    if (index == 0 || s_status (self, s_plain (self, 0)).index_offset == 0 ||
         s_ask_subtree_status (self, DT_READ_STALE) != DT_SUCCESS) {
         return index;
     }

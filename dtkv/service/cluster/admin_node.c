@@ -51,6 +51,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"bytes", &self->bytes},
         {"memory_bytes", &self->memory_bytes},
         {"snapshot_index", &self->snapshot_index},
+        {"index_offset", &self->index_offset},
         {"snapshot_bytes", &self->snapshot_bytes},
         {"leader", &self->leader},
         {"node", &self->id},
@@ -100,7 +101,6 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     char name[32];
     admin_take_text (name, sizeof name, item->name);
     self->started_plain |= strcmp (name, "plain_peers") == 0;
-    self->has_index_offset |= strcmp (name, "index_offset") == 0;
     self->is_tree |= strcmp (name, "nodes") == 0; // Only a tree counts its keys.
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         if (item->kind == DT_STATUS_UNSIGNED && strcmp (name, numbers[i].name) == 0) {

@@ -56,7 +56,7 @@ typedef struct {
     char downgrade_obstacle[32];
     bool answers;
     bool is_tree;
-    bool has_index_offset; // Its indexes are not positions in its log.
+    uint64_t index_offset; // Add it to these positions in the log before showing them.
     bool ready;            // linearizable requests are answered there
     bool disk_full;
     bool repairing;
