@@ -129,8 +129,8 @@ typedef struct {
 
 // Begin to watch. Every change after this call is reported, so without `initial` or `resume` it waits for a
 // node, and makes no watch if it returns DT_TIMEOUT or DT_TOO_MANY_WATCHES. DT_INVALID: an option is wrong.
-// The first event is READY or ENDED, or AWAY for a limit. A polled client, a callback and a batch cannot wait:
-// their watches from now on cover what is written after READY.
+// The first event is READY or ENDED, or AWAY for a limit. A callback, a batch and the thread that runs a
+// polled client cannot wait: their watches from now on cover what is written after READY.
 DT_PUBLIC int dt_watch_new (dt_watch_t **watch_p, dt_client_t *client,
                             const dt_watch_options_t *options);
 

@@ -121,7 +121,7 @@ static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_opti
     self->events.stays = stays;
     // A state or a position covers what is written before the watch begins.
     const bool waits = may_wait && !cursor && !options->initial && !options->resume &&
-                       !client->loop->config.polled && client_may_wait (client) == 0;
+                       client_may_wait (client) == 0;
     self->is_awaited = waits;
     *watch_p = self; // before the callback can run
     client_watch_poke (client, self, false);
