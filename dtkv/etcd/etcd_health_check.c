@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/open/client_open.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 
 static const char s_part[] = "gateway"; // in log lines
@@ -17,7 +16,6 @@ enum {
 struct etcd_health_check {
     const dt_env_t *env;
     etcd_service_t *service; // NULL: it is freed once the store has answered
-    bool denied;             // the log has said that the gateway gets no session
     tcp_timer_t timer;       // does not run while the store is asked
 };
 
@@ -50,28 +48,10 @@ static void s_on_read (void *user, const dt_result_t *result)
     s_wait (self);
 }
 
-static void s_log_denial (etcd_health_check_t *self)
-{
-    const dt_client_t *client = etcd_store_client (self->service->store);
-    bool denied = client && client_open_is_denied (client);
-    if (denied && !self->denied) {
-        dt_log_warn (
-            self->env, s_part,
-            "the access rules do not allow this gateway to open a session, so writes from clients "
-            "that have not logged in will fail. Either the gateway's client key was revoked, or "
-            "its principal was removed or has no write permission. See dtctl access show");
-    } else if (!denied && self->denied) {
-        dt_log_info (self->env, s_part,
-                     "the access rules allow this gateway to open a session again");
-    }
-    self->denied = denied;
-}
-
 static void s_on_time (void *argument)
 {
     etcd_health_check_t *self = argument;
     etcd_store_t *store = self->service->store;
-    s_log_denial (self);
     etcd_monitor_read (etcd_store_monitor (store),
                        &(dt_call_options_t){.timeout_ms = S_PATIENCE_MS}, s_on_read, self);
 }

@@ -2,6 +2,7 @@
 
 #include <stdatomic.h>
 
+#include "dtkv/client/connection/client_loop.h"
 #include "tests/client/client_fixture.h"
 
 static fake_server_t *server, *other;
@@ -159,6 +160,22 @@ START_TEST (expired_session_is_replaced_for_writes_not_done)
     dt_client_stats_t stats;
     dt_client_stats (client, &stats);
     ck_assert_uint_eq (stats.sessions_lost, 1);
+    s_end ();
+}
+END_TEST
+
+START_TEST (denied_session_is_asked_for_less_and_less_often)
+{
+    s_begin (false);
+    fake_server_rule (server, (fake_rule_t){.action = FAKE_CODE,
+                                            .code = DT_DENIED,
+                                            .operation = DT_OPERATION_SESSION_OPEN,
+                                            .times = 1000});
+    fake_server_expire_sessions (server);
+    const int64_t began_ms = client_now_ms ();
+    ck_assert_int_eq (s_put (NULL), DT_DENIED);
+    ck_assert (fake_server_wait (server, DT_OPERATION_SESSION_OPEN, 1 + 3));
+    ck_assert_int_ge (client_now_ms () - began_ms, 2900); // pauses of 1 s and 2 s
     s_end ();
 }
 END_TEST
@@ -430,6 +447,7 @@ int main (void)
                             refusal_after_a_lost_attempt_is_outcome_unknown,
                             expired_session_is_replaced_for_writes_not_done,
                             lost_write_is_done_once_though_the_node_is_not_ready_for_a_while,
+                            denied_session_is_asked_for_less_and_less_often,
                             expired_session_leaves_a_lost_write_unknown,
                             full_session_window_is_waited_out,
                             held_write_times_out_as_not_done,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import time
 import urllib.error
 
 import etcd_lib
@@ -226,36 +225,28 @@ def test_it_stops_while_somebody_logs_in(workspace: Workspace) -> None:
     check_equal(gateway.process.wait(30), 0, "its exit code")
 
 
-def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
-    workspace: Workspace,
-) -> None:
+def test_a_gateway_whose_principal_was_removed_says_so_once(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
     key = guarded.add("gateway", "all etcd", "read etcd-auth")
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", key).start()
     gateway.ctl("put", "a", "1")
-
-    def index() -> int:
-        return int(guarded.admin("status", "-o", "json").record()["commit_index"])
-
     guarded.admin("access", "rm", "gateway")
-    check("permission" in gateway.ctl("put", "a", "2", code=1).err, "a write is refused")
-    lib.until(
-        lambda: "do not allow this gateway to open a session" in gateway.log(),
-        "the log names the cause",
-    )
-    # Each attempt is an entry. They pause for 1, 2 and 4 seconds; a slow machine only adds to that.
-    began, first = time.monotonic(), index()
-    lib.until(lambda: index() >= first + 3, "three more attempts", period_s=0.2)
-    check(time.monotonic() - began > 5, "the pauses grow")
+
+    def is_refused_and_logged() -> bool:
+        check("permission" in gateway.ctl("put", "a", "2", code=1).err, "a write is refused")
+        return "may not read etcd's users" in gateway.log()
+
+    lib.until(is_refused_and_logged, "the log names the cause")
+    is_refused_and_logged()
     guarded.admin("access", "add", "gateway")
     guarded.admin("access", "grant", "gateway", "all", "etcd")
     guarded.admin("access", "grant", "gateway", "read", "etcd-auth")
     guarded.admin("access", "add", "gateway", key)
-    gateway.ctl("put", "a", "3")
-    lib.until(lambda: "a session again" in gateway.log(), "the log says that it is over")
-    check_equal(gateway.log().count("do not allow this gateway"), 1, "lines about the cause")
+    lib.until(lambda: gateway.ctl("put", "a", "3", code=None).code == 0, "a write is served")
+    check("requests are served again" in gateway.log(), "the log says that it is over")
+    check_equal(gateway.log().count("may not read etcd's users"), 1, "lines about the cause")
 
 
 def test_a_refused_watch_names_the_limit(workspace: Workspace) -> None:

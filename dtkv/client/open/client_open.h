@@ -45,10 +45,6 @@ void client_open_hurry (dt_client_t *self);
 // The group where a path lives, as far as the client has learned; 0: the node's default group.
 uint32_t client_open_group_of (dt_client_t *self, dt_bytes_t path);
 
-// Whether the access rules denied the client its session, and it has had none since. Only for a
-// polled client, on the thread that runs it.
-bool client_open_is_denied (const dt_client_t *self);
-
 // Whether a node has refused the client's key, and no other node is likely to accept it. Only for a
 // polled client, on the thread that runs it.
 bool client_open_is_refused (const dt_client_t *self);

@@ -483,11 +483,6 @@ uint32_t client_open_group_of (dt_client_t *self, dt_bytes_t path)
     return client_route_of (self, path);
 }
 
-bool client_open_is_denied (const dt_client_t *self)
-{
-    return self->session.denials > 0;
-}
-
 bool client_open_is_refused (const dt_client_t *self)
 {
     return client_links_refuse_key (self->loop);
