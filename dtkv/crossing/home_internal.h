@@ -23,6 +23,7 @@ typedef enum {
     HOME_WRITE,   // May data be added at the path?
     HOME_PREPARE, // May its directory be made, so that the group can be mounted there?
     HOME_MOUNT,
+    HOME_SKIP, // A mount that only makes the group skip ahead of the path's former one.
     HOME_UNMOUNT,
     HOME_UPROOT, // May a team remove the path, rename it or make it temporary?
     HOME_PRUNE,  // May it do that to the paths below?
@@ -71,6 +72,7 @@ typedef struct {
     uint64_t is_changing;     // An unmount of the path may be on its way into the log.
     uint64_t is_directory;    // The group has a directory or a topic at the path.
     uint64_t unmounted_bytes; // The highest path with no mount point at or below it.
+    uint64_t can_skip;        // It is at feature level 13. Nodes of 0.6.0 leave this out.
 } home_sight_t;
 
 typedef struct {

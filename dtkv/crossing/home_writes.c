@@ -216,7 +216,9 @@ static void s_judge_mount (s_judge_t *self, const dtkv_request_t *request)
         return;
     }
     if (self->operation == PROTOCOL_MOUNT) {
-        question.kind = HOME_MOUNT;
+        const bool skips =
+            request->subtree.former_index > 0 && request->subtree.target == self->writes->group_id;
+        question.kind = skips ? HOME_SKIP : HOME_MOUNT;
         question.target = request->subtree.target;
         question.scope_bytes = scope;
     }
