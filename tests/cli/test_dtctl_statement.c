@@ -259,18 +259,10 @@ START_TEST (fields_that_exclude_each_other_are_refused)
 }
 END_TEST
 
-START_TEST (only_dtctl_overlooks_text_beside_base64)
+START_TEST (text_that_contradicts_base64_is_refused)
 {
-    json_t *root = json_loads (
-        s_json ("{'then': [{'verb': 'get', 'path': {'text': 'b', 'base64': 'YQ=='}}]}"), 0, NULL);
-    txn_reader_t reader = {.txn = &s_statements.txn, .native = TXN_SPELLING_DO};
-    ck_assert (!txn_json_read (&reader, root));
-    ck_assert_ptr_nonnull (strstr (reader.problem.text, "agree"));
-    reader.native = TXN_SPELLING_VERB;
-    ck_assert (txn_json_read (&reader, root));
-    ck_assert_mem_eq (txn_bytes (reader.txn, &reader.txn->items[0], TXN_PATH).data, "a", 1);
-    ck_assert_str_eq (reader.txn->items[0].overlooked, "path");
-    json_decref (root);
+    s_refuse (s_json ("{'then': [{'verb': 'get', 'path': {'text': 'b', 'base64': 'YQ=='}}]}"), "agree",
+              0, 0);
 }
 END_TEST
 
@@ -287,7 +279,7 @@ int main (void)
     tcase_add_test (tcase, wrong_json_is_refused);
     tcase_add_test (tcase, text_and_both_spellings_say_the_same);
     tcase_add_test (tcase, fields_that_exclude_each_other_are_refused);
-    tcase_add_test (tcase, only_dtctl_overlooks_text_beside_base64);
+    tcase_add_test (tcase, text_that_contradicts_base64_is_refused);
     tcase_add_test (tcase, base64_and_hex_read_back);
     Suite *suite = suite_create ("dtctl_statement");
     suite_add_tcase (suite, tcase);

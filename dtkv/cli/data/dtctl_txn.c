@@ -112,11 +112,6 @@ static int s_check (dtctl_t *self, const txn_t *txn)
         const txn_statement_t *item = &txn->items[i];
         char where[64];
         s_name (item, where, sizeof where);
-        if (item->overlooked) {
-            dtctl_complain ("warning: %s: `%s` has fields that are unknown or do not agree; only its "
-                            "base64, or else its hex, is used",
-                            where, item->overlooked);
-        }
         int rc = dtctl_check_key (self, where, txn_bytes (txn, item, TXN_PATH), item->verb < TXN_PUT);
         if (rc == 0 && txn_has (item, TXN_NAME)) {
             rc = dtctl_check_name (self, where, txn_bytes (txn, item, TXN_NAME));

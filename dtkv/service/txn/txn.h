@@ -98,8 +98,7 @@ typedef struct {
     uint64_t line;  // From 1. In JSON, its place in its list.
     uint64_t values[TXN_PARENTS]; // A number, or where the bytes begin in txn_t.words.
     size_t bytes[TXN_NUMBER];
-    topic_batch_t batch;    // Owned: TXN_MESSAGES.
-    const char *overlooked; // A JSON field with more than its bytes, which dtctl must warn of.
+    topic_batch_t batch; // Owned: TXN_MESSAGES.
 } txn_statement_t;
 
 // A temporary key that makes a transaction safe to repeat. It must be absent, and is put last.

@@ -61,11 +61,6 @@ static bool s_bytes (txn_reader_t *self, json_t *value, txn_statement_t *item, t
     item->bytes[field] = words->bytes - at;
     const bool agrees = json_object_size (value) < 2 || service_json_bytes (words, value);
     words->bytes = at + item->bytes[field];
-    // dtctl was released without a look at the fields beside base64 or hex.
-    if (!agrees && !is_text && self->native == TXN_SPELLING_VERB) {
-        item->overlooked = name;
-        return true;
-    }
     return agrees || service_json_fail (&self->problem,
                                         "`%s` may only have base64, hex and text that agree", name);
 }
