@@ -37,8 +37,8 @@ static int s_set (void *context, int at, const char *value, dt_source_t source)
     return node_setting_set (reader->texts, at, value, from, reader->why);
 }
 
-// An unknown variable may be another program's, so it only causes a warning. A list of members under
-// a wrong name is an error, because the node would otherwise start a cluster of its own.
+// An unknown variable may be another program's, so it only causes a warning. A misspelled setting
+// or a list of members under a wrong name is an error, because the node would run without it.
 static int s_other_variable (void *context, const char *variable)
 {
     s_reader_t *reader = context;
@@ -61,6 +61,10 @@ static int s_other_variable (void *context, const char *variable)
     if (names_members) {
         return node_complain (why, "DTD_%.*s is not a setting; did you mean DTD_MEMBERS?", bytes,
                               name);
+    }
+    if (node_setting_near (name, (size_t) bytes)) {
+        (void) node_complain (why, "DTD_%.*s is not a setting; correct or unset it", bytes, name);
+        return dt_settings_suggest (&reader->settings, name, (size_t) bytes);
     }
     (void) node_complain (why, "ignoring the variable DTD_%.*s, which is not a setting", bytes,
                           name);

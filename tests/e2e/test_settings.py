@@ -210,13 +210,13 @@ def test_an_environment_shared_with_others_is_no_error(workspace: lib.Workspace)
         DTD_PORT_9332_TCP_ADDR=host,
     )
     check_equal(ran.err, "", "what is said of Kubernetes")
-    ran = dtd(workspace, "--check-config", DTD_SEGMNT_SIZE="1MiB")
+    ran = dtd(workspace, "--check-config", code=2, DTD_SEGMNT_SIZE="1MiB")
     check("DTD_SEGMNT_SIZE" in ran.err and "did you mean segment-size?" in ran.err, ran.err)
-    os.environ["DTD_LOGLEVEL"] = "debug"
+    os.environ["DTD_STYLESHEET"] = "plain"
     try:
-        workspace.node().wait_log("warn .*DTD_LOGLEVEL.* did you mean log-level")
+        workspace.node().wait_log("warn .*ignoring the variable DTD_STYLESHEET")
     finally:
-        del os.environ["DTD_LOGLEVEL"]
+        del os.environ["DTD_STYLESHEET"]
 
 
 def test_members_under_a_wrong_name_begin_no_cluster_of_one(workspace: lib.Workspace) -> None:
