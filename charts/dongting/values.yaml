@@ -61,6 +61,8 @@ restore:
   volume: {}
   # A Secret with the file backup.key, if the backup is encrypted.
   keySecret: ""
+  # Accept a backup that is doubtful or damaged.
+  salvage: false
 
 gateway:
   enabled: true

@@ -78,6 +78,8 @@ def test_a_backup_during_transfers_has_the_total(workspace: Workspace) -> None:
     _mark_as_torn(folder / "manifest.json")
     said = new.ctl("backup", "restore", str(folder), "bank", "--yes", code=1).err
     check("only a part of a transaction" in said, said)
+    said = restore_backup(workspace.node("torn", start=False), folder, code=1)
+    check("only a part of a transaction" in said and "--salvage" in said, said)
 
 
 def test_only_the_held_paths_wait_for_a_home_without_a_quorum(workspace: Workspace) -> None:

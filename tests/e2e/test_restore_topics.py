@@ -81,7 +81,7 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
         (6, "backup", "save", folder, "--encrypt-to", key),
         (6, "backup", "verify", folder, "--decrypt-with", key),
         (0, "snapshot", "save", file_of_keys, "--keys-only", "-g1", "--consistency=stale"),
-        (0, "snapshot", "status", file_of_keys, "--keys-only"),
+        (4, "snapshot", "status", file_of_keys, "--keys-only"),  # It has mount points.
     ):
         said = node.ctl(*command, code=code).err
         check("the topic app.jobs cannot be restored" in said, said)

@@ -194,8 +194,10 @@ def test_a_move_that_the_survivor_has_missed_is_named_until_it_is_repaired(works
         source, copy = world.nodes[number].data_dir, os.path.join(folder, f"node-{number}")
         shutil.copytree(source, copy, ignore=shutil.ignore_patterns("*.sock"))
     restored = os.path.join(workspace.path, "restored")
-    said = lib.run([workspace.program("dtd"), "--restore", folder, "--data-dir", restored]).err
-    check(repair in said and "is complete" not in said, said)
+    for flags, code in (([restored], 1), ([restored + "-anyway", "--salvage"], 0)):
+        command = [workspace.program("dtd"), "--restore", folder, "--data-dir", *flags]
+        said = lib.run(command, code=code).err
+        check(repair in said and "doubtful" in said and "is complete" not in said, said)
 
     for number in (3, 4):
         world.nodes[number].start(wait=False)

@@ -196,14 +196,17 @@ def test_two_groups_with_one_id_stay_apart(workspace: lib.Workspace) -> None:
     at(1, "join", 6, 20000, [2], error=BAD_CHANGE)  # Even its first entries could hide a command.
 
 
-def test_a_backup_names_the_nodes_that_it_covers(workspace: lib.Workspace) -> None:
+def test_a_backup_needs_the_list_of_all_nodes(workspace: lib.Workspace) -> None:
     engines = Engines(workspace)
     engines.at(1, "leave", 1, 3)
     engines.drop(3, 1)
     engines.host([5], [3])
-    dtctl = [f"{workspace.build}/dtkv/cli/dtctl", "--endpoint", f"{engines.place}-1"]
-    ran = lib.run([*dtctl, "backup", "save", f"{workspace.path}/backup"])
-    check("covers these nodes: 1, 2\n" in ran.err, ran.err)
+    save = [f"{workspace.build}/dtkv/cli/dtctl", "backup", "save", f"{workspace.path}/backup"]
+    endpoints = [f"{engines.place}-{node}" for node in (1, 2, 3)]
+    ran = lib.run([*save, "--endpoint", endpoints[0]], code=6)
+    check("Give all nodes in --endpoint" in ran.err, ran.err)
+    ran = lib.run([*save, "--endpoint", ",".join(endpoints)])
+    check("group 5: saved" in ran.text, ran.text)
 
 
 def test_orderly_changes_leave_no_outcome_unknown(workspace):

@@ -670,13 +670,14 @@ START_TEST (the_feature_level_and_the_messages_in_the_log_come_back)
 }
 END_TEST
 
-START_TEST (a_group_without_a_log_comes_back_with_a_warning)
+START_TEST (a_group_without_a_log_needs_a_salvage)
 {
     s_make_old_node (5, NULL, 0);
     s_export_old_node ();
-    s_in_old_node (_i ? "rm -r groups/1/log groups/1/hard_state" : "rm groups/1/log/*");
-    ck_assert_int_eq (s_restore_old_node (false), 0);
-    ck_assert_int_eq (s_restored_count (), 0);
+    s_in_old_node (_i % 2 ? "rm -r groups/1/log groups/1/hard_state" : "rm groups/1/log/*");
+    const bool salvage = _i >= 2;
+    ck_assert_int_eq (s_restore_old_node (salvage), salvage ? 0 : DT_ERR_CORRUPT);
+    ck_assert (salvage ? s_restored_count () == 0 : quiet_env_said ("the loss with --salvage"));
     ck_assert (quiet_env_said ("the log of group 1 is missing"));
 }
 END_TEST
@@ -785,7 +786,7 @@ int main (void)
                          2);
     tcase_add_test (tcase, the_directory_of_a_running_node_is_refused);
     tcase_add_test (tcase, a_group_that_was_idle_since_the_rules_were_made_comes_back_with_them);
-    tcase_add_loop_test (tcase, a_group_without_a_log_comes_back_with_a_warning, 0, 2);
+    tcase_add_loop_test (tcase, a_group_without_a_log_needs_a_salvage, 0, 4);
     tcase_add_loop_test (tcase, a_directory_of_snapshots_needs_each_group_under_its_own_name, 0, 2);
     tcase_add_test (tcase, the_feature_level_and_the_messages_in_the_log_come_back);
     suite_add_tcase (suite, tcase);

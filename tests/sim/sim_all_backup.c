@@ -148,7 +148,8 @@ void sim_all_backup_restore (sim_all_t *self, vfs_sim_disk_t *disk, raft_config_
     config->groups[config->groups_count++] = 1;
     vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
     const int rc = node_restore_into (vfs_sim_vfs (mount), config, job.path, false, &job.env);
-    if (rc != 0) {
+    // A backup that was saved during faults may be doubtful. The directory is then complete too.
+    if (rc != 0 && !strstr (job.error, "is restored, but the backup is doubtful")) {
         sim_fail (self, "a backup cannot be restored: %s: %s", dt_error_text (rc), job.error);
     }
     vfs_sim_unmount (&mount);

@@ -114,6 +114,9 @@ spec:
             {{- if $restore.keySecret }}
             - --decrypt-with=/run/dongting/backup-key/backup.key
             {{- end }}
+            {{- if $restore.salvage }}
+            - --salvage
+            {{- end }}
             {{- /* As a flag, `groups` would leave the other groups out of the restore. */}}
             {{- include "dongting.nodeFlags" (omit (.Values.settings | default dict) "groups") | nindent 12 }}
           {{- $environment | nindent 10 }}

@@ -290,6 +290,16 @@ static int s_verify_file (dtctl_t *self, backup_reader_t *reader)
 {
     const backup_group_t *group = backup_reader_manifest (reader)->groups;
     const int rc = s_verify_group (self, reader, group);
+    for (uint32_t i = 0; rc == 0 && i < group->mounts.count; i++) {
+        const uint32_t mounted = dtkv_mounts_at (&group->mounts, i)->group;
+        if (mounted != 0) {
+            dtctl_complain ("snapshot status: the file is intact, but its tree is sharded, and it "
+                            "lacks the keys in group %" PRIu32 ". Use dtctl backup save, or check "
+                            "a directory with a file group-ID.snapshot for each group",
+                            mounted);
+            return DTCTL_EXIT_PRECONDITION;
+        }
+    }
     if (rc == 0) {
         dtctl_output_simple (self->out,
                              "whole: group %" PRIu32 " of cluster %" PRIu64 ", index %" PRIu64

@@ -247,7 +247,7 @@ const dtctl_command_t dtctl_command_snapshot = {
     "cluster may have lost data. In that case, dtctl either fails with exit code 4 or keeps the old\n"
     "file as FILE.kept-N. Its message tells you which of the two happened.\n"
     "\n"
-    "A file holds one group. If that has mount points, `save` fails with exit code 4; use\n"
+    "A file holds one group. If that has mount points, `save` and `status` exit with code 4; use\n"
     "`dtctl backup save`. To rescue such a group without a quorum, give both --group and\n"
     "--consistency stale. With a directory as FILE, `status` and `restore` work like `backup verify`\n"
     "and `backup restore`.\n"

@@ -58,6 +58,7 @@ typedef struct {
     dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
     backup_trees_t outlines; // Of the restored groups, unless there is a reader.
     size_t unfinished;       // Their topics whose own restore was not finished.
+    bool is_torn;            // Unfinished transactions across groups were dropped.
     size_t missing;          // The groups that the new directory lacks.
     bool has_loss;           // Damage has cost a restored group entries or messages.
 } restore_t;
@@ -120,7 +121,7 @@ static void s_forget_other_groups (const node_backup_t *backup, uint64_t index)
 // The groups of data directories, and those of a backup that says that it may have a part of a transaction,
 // finish their transactions among themselves. Any other backup with a manifest has none to finish. Snapshot
 // files are from different moments, and the group that would decide may not be restored at all.
-static void s_drop_holds (const restore_t *self)
+static void s_drop_holds (restore_t *self)
 {
     const node_backup_t *backup = &self->backup;
     const bool has_manifest = self->reader && backup_reader_has_manifest (self->reader);
@@ -134,6 +135,7 @@ static void s_drop_holds (const restore_t *self)
                      "the snapshot of group %" PRIu32 " has unfinished transactions across groups "
                      "(%zu). They are dropped, so the restored groups may have only a part of them",
                      backup->group_id, holds->items.count);
+        self->is_torn |= holds->items.count > 0;
     }
     dtkv_holds_clear (holds);
 }
@@ -655,6 +657,12 @@ static int s_restore (restore_t *self, const char *backup)
     rc = node_backup_is_directory (backup) ? s_restore_directory (self, backup)
                                            : s_restore_group (self, backup, NULL);
     rc = rc ? rc : s_check_groups (self);
+    if (rc == 0 && self->has_loss && !self->salvage) {
+        dt_log_error (self->env, s_part,
+                      "the backup lacks data, as listed above. Use a better copy, or accept the "
+                      "loss with --salvage");
+        rc = DT_ERR_CORRUPT;
+    }
     if (rc == 0) {
         rc = node_restore_share_save (&self->share, self->vfs, self->identity.cluster_id);
     }
@@ -674,7 +682,8 @@ static int s_restore (restore_t *self, const char *backup)
     return rc;
 }
 
-static void s_report (restore_t *self)
+// The directory is usable in any case, but only a salvage succeeds with a doubtful backup.
+static int s_report (restore_t *self)
 {
     node_restore_share_warn (&self->share, self->identity.group_id != 0);
     const size_t missing = self->missing;
@@ -686,13 +695,16 @@ static void s_report (restore_t *self)
     } else {
         defects.disputes = backup_trees_tell (&self->outlines, self->env, s_part);
     }
+    defects.is_torn |= self->is_torn;
     backup_why_t why;
     const char *loss = self->has_loss ? ". Data was also lost to damage, as listed above" : "";
-    if (missing == 0 && backup_defects_explain (defects, &why)) {
-        dt_log_warn (self->env, s_part,
-                     "%s has all groups, but the backup is doubtful: %s. Use an earlier backup, or "
-                     "start the cluster and repair that before you let clients connect%s",
-                     self->config->data_dir, why.text, loss);
+    const bool is_doubtful =
+        (missing == 0 || defects.is_torn) && backup_defects_explain (defects, &why);
+    if (is_doubtful) {
+        dt_log (self->env, self->salvage ? DT_LOG_WARN : DT_LOG_ERROR, s_part,
+                "%s is restored, but the backup is doubtful: %s. Use an earlier backup, or accept "
+                "this one (in a script: --salvage) and repair the cluster before clients connect%s",
+                self->config->data_dir, why.text, loss);
     } else if (missing == 0 && self->has_loss) {
         dt_log_warn (self->env, s_part,
                      "%s has all groups, but data was lost to damage, as listed above; start the "
@@ -706,6 +718,7 @@ static void s_report (restore_t *self)
                      "not need the missing groups%s",
                      self->config->data_dir, missing, loss);
     }
+    return is_doubtful && !self->salvage ? DT_ERR_NOT_FOUND : 0;
 }
 
 static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *backup,
@@ -733,7 +746,7 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
     }
     int rc = s_restore (&self, backup);
     if (rc == 0) {
-        s_report (&self);
+        rc = s_report (&self);
     }
     node_survivors_deinit (&self.survivors);
     backup_trees_deinit (&self.outlines);

@@ -29,6 +29,7 @@
 // node starts with. Errors are logged with the remedy: those of node_backup_load and of the disk;
 // DT_ERR_INVALID: the settings do not fit; DT_ERR_FOREIGN: the directory is not empty;
 // DT_ERR_NOT_FOUND: the backup lacks a group that the settings name or a mount point leads to.
+// Without `salvage`, so does a doubtful backup, but a node can then start with the directory.
 int node_restore (const node_config_t *config, const char *backup, bool salvage,
                   const dt_env_t *env);
 

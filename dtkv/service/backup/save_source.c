@@ -122,23 +122,27 @@ static bool s_lacks_groups (const save_source_t *self, backup_why_t *why)
     return false;
 }
 
-// Engines have no catalog, so only a shared group leads from one to another.
-static void s_note_covered_nodes (const save_source_t *self)
+// Engines have no catalog, so only a shared group leads from one to another. A list of endpoints that
+// is shorter than the nodes that were found may also lack nodes that cannot be found.
+static bool s_may_lack_engines (const save_source_t *self, backup_why_t *why)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
-    dt_buffer_t ids = {0};
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        if (catalog->nodes[i].is_up) {
-            dt_buffer_printf (&ids, "%s%" PRIu32, ids.bytes ? ", " : "", catalog->nodes[i].id);
-        }
+    const cluster_node_t *asked = cluster_catalog_node (catalog, self->home.limits.node_id);
+    if (!self->home.client || self->view.code != DT_UNKNOWN_OPERATION || !asked || !*asked->peer ||
+        admin_hosts_is_old (asked->version)) {
+        return false;
     }
-    dt_buffer_append (&ids, "", 1);
-    save_note (
-        self,
-        "this cluster has no catalog that lists its nodes. If a node is missing here, add it "
-        "to --endpoint to save its groups too. The backup covers these nodes: %s",
-        (const char *) ids.data);
-    dt_buffer_deinit (&ids);
+    size_t listed = 1;
+    for (const char *at = self->port.cluster.endpoints; at && *at; at++) {
+        listed += *at == ',';
+    }
+    if (listed < catalog->nodes_count) {
+        (void) backup_why (why, 0,
+                           "this cluster has no catalog that lists its nodes, so groups could be "
+                           "missed. Give all nodes in --endpoint; there are at least %zu",
+                           catalog->nodes_count);
+    }
+    return listed < catalog->nodes_count;
 }
 
 void save_source_note_gaps (const save_source_t *self)
@@ -158,10 +162,6 @@ void save_source_note_gaps (const save_source_t *self)
                    " is not a member of the cluster, so it may not know all groups. "
                    "Use the endpoint of a member",
                    asked->id);
-    }
-    if (self->home.client && view->code == DT_UNKNOWN_OPERATION && asked && *asked->peer &&
-        !admin_hosts_is_old (asked->version)) {
-        s_note_covered_nodes (self);
     }
     for (size_t i = 0; catalog->reconciler == 0 && i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
@@ -253,7 +253,7 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
     save_source_t *self = context;
     int rc = save_source_survey (self, why);
     rc = rc || self->home.client ? rc : s_check_node_calls (self, why);
-    if (rc == 0 && s_lacks_groups (self, why)) {
+    if (rc == 0 && (s_lacks_groups (self, why) || s_may_lack_engines (self, why))) {
         rc = DT_ERR_NOT_READY;
     }
     if (rc == 0) {
