@@ -6,6 +6,7 @@ dt_need (ZLIB zlib)
 # dt_ctl has the parts of dtctl that are tested by themselves. dtctl has all other files.
 file (GLOB tested CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} text/*.c)
 list (APPEND tested
+    access/dtctl_audit_groups.c
     access/dtctl_audit_line.c
     cluster/dtctl_stages.c
     cluster/dtctl_trace.c

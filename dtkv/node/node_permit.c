@@ -94,6 +94,13 @@ int node_permit_write (const node_config_t *config, const dt_env_t *env, node_co
         return node_complain (why, "this node joins a cluster (`join` or `seed`), so it does not "
                                    "create one; start it without --create");
     }
+    // The first group is the node's default, so the members must not differ in the order.
+    for (size_t i = 1; config->members->nodes_count > 1 && i < config->groups_count; i++) {
+        if (config->groups[i] < config->groups[0]) {
+            return node_complain (why, "groups: list the lowest id first, so that all members of "
+                                       "the new cluster have the same default group");
+        }
+    }
     vfs_posix_t *posix = NULL;
     bool has_data = false;
     int rc = vfs_posix_make_root (config->data_dir, env);

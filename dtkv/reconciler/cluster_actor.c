@@ -122,8 +122,30 @@ static void s_log_stalled_rejoin (cluster_actor_t *self)
     }
 }
 
+// Stop a node that lists the cluster's first group after another one. Its clients would use another
+// tree than those of the other nodes.
+static void s_check_default_group (const cluster_actor_t *self)
+{
+    bool is_misplaced = false;
+    for (size_t i = 1; i < self->groups_count; i++) {
+        is_misplaced |= self->groups[i] == self->copy.first_group;
+    }
+    const group_entry_t *own =
+        is_misplaced ? group_catalog_find (self->options.catalog, self->groups[0]) : NULL;
+    if (own && own->state != GROUP_REMOVED) {
+        dt_log_error (self->env, CLUSTER_LOG_PART,
+                      "the cluster's first group is %u, but the setting `groups` of this node "
+                      "begins with %u. List %u first. What clients have written through this node "
+                      "is in dtctl --group %u",
+                      self->copy.first_group, self->groups[0], self->copy.first_group,
+                      self->groups[0]);
+        fiber_fatal (DT_ERR_USAGE, "this node has another default group than its cluster");
+    }
+}
+
 static void s_round (cluster_actor_t *self)
 {
+    s_check_default_group (self);
     cluster_actor_rely_on_copy (self, false);
     cluster_actor_relink (self);
     cluster_actor_take_rules (self, false); // The board may not have been ready for them before.
@@ -176,6 +198,8 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     self->options.book = node->book = cluster_actor_new_book (self, options);
     self->vfs = node->lanes[0].vfs;
     self->first_group = options->first_group;
+    self->groups = options->groups;
+    self->groups_count = options->groups_count;
     self->rejoin_step = options->rejoin_step;
     self->has_rejoined = options->has_rejoined;
     self->unwrap = options->unwrap;

@@ -40,6 +40,8 @@ struct cluster_actor {
     raft_node_options_t options; // The node's. Its arrays are not used.
     vfs_t *vfs;
     uint32_t first_group;
+    const uint32_t *groups; // As in the options.
+    size_t groups_count;
     uint32_t rejoin_step;
     bool has_rejoined;
     dt_machine_t *(*unwrap) (dt_machine_t *machine);

@@ -6,7 +6,7 @@ foreach (name access alarms audit backup cluster completion console debian debug
               dtctl_programs front_ends removals
               backup_distance backup_schedule overview
               any_name take_over presets deps
-              advice first_use indexes
+              advice first_use indexes group_guards
               dtctl_careful dtctl_limits dtctl_publishing dtctl_queues dtctl_topics dtctl_typed dtctl_nodes)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py

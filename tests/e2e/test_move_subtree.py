@@ -110,7 +110,8 @@ def test_a_subtree_goes_out_on_and_back_with_all_that_it_has(workspace):
     world.do("--group", 5, "session", "open", "--ttl", "1h")
     check_equal(_move(world, "app", "--to", 2)["holder"], 1)
     check_arrived({"app": 2})
-    _says(world.do("group", "rm", 5, "--dry-run"), "still has open sessions")
+    _says(world.do("group", "rm", 5, code=REFUSED), "still has open sessions")
+    world.do("group", "rm", 5, "--yes", "--dry-run")
     for _ in range(2):
         check_equal(_move(world, "app", "--to", "parent")["target"], 1)
     check_arrived({})

@@ -10,6 +10,7 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
+#include "dtkv/cli/access/dtctl_audit_groups.h"
 #include "dtkv/cli/access/dtctl_audit_line.h"
 #include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_command.h"
@@ -29,6 +30,7 @@ typedef struct {
 typedef struct {
     dtctl_t *ctl;
     dtctl_audit_question_t question;
+    dtctl_audit_groups_t groups;
     dt_buffer_t path;    // being shown
     dt_buffer_t name;    // "
     dt_buffer_t message; // "
@@ -204,6 +206,7 @@ static void s_take_line (s_search_t *self, const char *text, size_t bytes)
 {
     dtctl_audit_line_t line;
     s_look_for_loss (self, text, bytes);
+    dtctl_audit_groups_see (&self->groups, &self->question, text, bytes);
     if (!dtctl_audit_in_time (&self->question, text, bytes) ||
         !s_read_line (self, &line, text, bytes)) {
         return;
@@ -394,6 +397,17 @@ static void s_note_unknown_operation (const char *name)
     }
 }
 
+static void s_report_missing_groups (s_search_t *self)
+{
+    for (uint64_t id = 0; (id = dtctl_audit_groups_missing (&self->groups, &self->question, id));) {
+        self->lacks = true;
+        dtctl_complain ("audit: the files lack writes of group %" PRIu64 ", because their node has "
+                        "left it or never hosted it. Add the files of a node that hosts it, or "
+                        "search only one group with --group",
+                        id);
+    }
+}
+
 static int dtctl_audit (dtctl_t *self)
 {
     // `--file audit.log*` names one file as the flag's value, and the others behind it.
@@ -416,6 +430,10 @@ static int dtctl_audit (dtctl_t *self)
     if (rc == 0 && !search.has_found && search.question.operation) {
         s_note_unknown_operation (search.question.operation);
     }
+    if (rc == 0 && !dtctl_output_is_unread (self->out)) {
+        s_report_missing_groups (&search);
+    }
+    dtctl_audit_groups_deinit (&search.groups);
     dtctl_audit_question_deinit (&search.question);
     dt_buffer_deinit (&search.path);
     dt_buffer_deinit (&search.name);
@@ -446,7 +464,7 @@ const dtctl_command_t dtctl_command_audit = {
     "It prints one line per write at or below PATH, oldest first: the time,\n"
     "the principal, the operation, the path and the result. Removing a directory counts as removing\n"
     "everything in it. Keys that expired are shown with the operation `expire`.\n"
-    "The exit code is 12 if the files have gaps in the requested period.\n"
+    "The exit code is 12 if the files have gaps in the requested period, or lack a group of PATH.\n"
     "\n"
     "A sixth column gives details of administrative actions. To see actions that have no path, such as\n"
     "changes to members and groups, use . as PATH, and read the audit file of the node that\n"

@@ -80,7 +80,9 @@ int dtctl_group_remove (dtctl_nodes_t *nodes)
     }
     admin_roster_learn (roster, &places); // those may not know how it went on
     if (places.count == 0) {
-        return admin_replicas_remove (roster, keeps_state);
+        const admin_removal_t how = {.keeps_state = keeps_state,
+                                     .ends_sessions = dtctl_args_has (&self->args, "yes")};
+        return admin_replicas_remove (roster, how);
     }
     cluster_ids_t rivals;
     rc = admin_replicas_refuse_members (roster, &places, &rivals);

@@ -170,7 +170,8 @@ static const dtctl_flag_t s_group_flags[] = {
      "restart, rm: act only on these nodes (restart default: where the group failed)", false},
     {"force", 0, NULL, "rm: give up a lost group and its data; try revive first", false},
     {"all", 0, NULL, "revive: every group that has lost its quorum", false},
-    {"yes", 'y', NULL, "rm --force, revive: do not ask for confirmation", false},
+    {"yes", 'y', NULL, "rm --force, revive: do not ask; rm: end sessions that a move left behind",
+     false},
     {"dry-run", 'n', NULL, "only show what would be done on each node", false},
     {0},
 };

@@ -4,11 +4,14 @@
 #include <jansson.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_versions.h"
+#include "dtkv/service/cluster/admin_cluster.h"
+#include "dtkv/service/cluster/admin_subtree.h"
 
 enum { COUNT_MAX = 1000000, AGE_MS_MIN = 1000 };
 #define AGE_MS_MAX 3153600000000ull
@@ -213,11 +216,39 @@ static int s_forget_in_parts (dtctl_t *self, dt_bytes_t path)
     return rc;
 }
 
+// A group that a subtree has left still has its earlier values. It does not say which subtrees those
+// were, so each group forgets all that came before its last move.
+static int s_forget_before_moves (dtctl_t *self)
+{
+    dtctl_caller_t caller = dtctl_caller (self);
+    admin_cluster_t view = {0};
+    int rc = admin_cluster_see (&view, &caller.base, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
+    for (size_t i = 0; rc == 0 && i < view.catalog.groups_count; i++) {
+        const cluster_group_t *group = &view.catalog.groups[i];
+        const dt_call_options_t options = {.group = group->id, .timeout_ms = self->timeout_ms};
+        protocol_subtree_status_t status = {0};
+        dt_result_t *result = NULL;
+        const int code = group->is_tree
+                             ? admin_subtree_status (self->client, options, &status, &result)
+                             : DT_UNKNOWN_OPERATION;
+        if (code == DT_SUCCESS && status.switch_index != 0) {
+            rc = s_forget_in_group (
+                self, &(dt_result_t){.group = group->id, .index = status.switch_index});
+        } else if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION) {
+            rc = dtctl_fail ("forget", dt_bytes (NULL, 0), code, result);
+        }
+        dt_result_free (&result);
+    }
+    admin_cluster_deinit (&view);
+    return rc;
+}
+
 static int s_forget_history (dtctl_t *self, dt_bytes_t path, const dt_result_t *last,
                              uint64_t erased)
 {
     int rc = s_forget_in_group (self, last);
     rc = rc ? rc : s_forget_in_parts (self, path);
+    rc = rc ? rc : s_forget_before_moves (self);
     if (rc != 0) {
         dtctl_complain (
             "forget: the versions are erased, but get --at may still show their values");

@@ -93,6 +93,8 @@ static void s_serve (node_store_t *self, const peer_address_t *listening,
             .has_rejoined = config->has_rejoined,
             .rejoin_step = config->rejoin ? DT_REJOIN_STEP : 0,
             .first_group = !config->join && config->groups_count > 0 ? config->groups[0] : 0,
+            .groups = config->groups,
+            .groups_count = config->groups_count,
         };
         self->cluster = cluster_actor_new (&cluster, options);
     }

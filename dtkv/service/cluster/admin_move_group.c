@@ -75,7 +75,7 @@ bool admin_move_remove_target (service_caller_t *caller, const cluster_plan_t *m
     }
     admin_roster_t roster = {.work = {.caller = caller, .group = group}};
     admin_roster_add_members (&roster, &config);
-    const bool is_gone = admin_replicas_remove (&roster, false) == 0;
+    const bool is_gone = admin_replicas_remove (&roster, (admin_removal_t){0}) == 0;
     if (is_gone) {
         service_remark (caller, "group %" PRIu32 " was created for this move, and has been removed",
                         group);

@@ -10,7 +10,7 @@
 #include "dtkv/service/cluster/admin_subtree.h"
 #include "dtkv/service/cluster/admin_transactions.h"
 
-enum { POLL_MS = 100, SET_RETRY_MS = 50 };
+enum { POLL_MS = 100, SET_RETRY_MS = 50, CATALOG_WAIT_MS = 1000 };
 
 static bool s_is_wanted (const admin_roster_t *self, uint32_t id)
 {
@@ -198,6 +198,32 @@ static int s_await_leader (const admin_work_t *work, const admin_roster_t *self)
                              work->group, work->group);
 }
 
+// Have the catalog record the group, so that other nodes refuse its id. If another caller has used
+// the id at the same time, the catalog keeps only one of the groups.
+static int s_check_recorded (const admin_roster_t *self)
+{
+    const admin_work_t *work = &self->work;
+    cluster_catalog_t catalog = {0};
+    (void) admin_cluster_get (work->caller->client, CATALOG_WAIT_MS, ADMIN_CLUSTER_FRESH, &catalog);
+    const cluster_group_t *group = cluster_catalog_group (&catalog, work->group);
+    dt_buffer_t rivals = {0};
+    for (uint32_t i = 0; group && i < self->voters.count; i++) {
+        if (cluster_ids_has (&group->rivals, self->voters.ids[i])) {
+            dt_buffer_printf (&rivals, "%s%u", rivals.bytes ? "," : "", self->voters.ids[i]);
+        }
+    }
+    cluster_catalog_deinit (&catalog);
+    const int rc = rivals.bytes == 0
+                       ? 0
+                       : service_complain (work->caller, SERVICE_IN_THE_WAY,
+                                           "other nodes have created a group %u too. Remove the new "
+                                           "one with dtctl group rm %u --on %.*s, and use another id",
+                                           work->group, work->group, (int) rivals.bytes,
+                                           (const char *) rivals.data);
+    dt_buffer_deinit (&rivals);
+    return rc;
+}
+
 int admin_replicas_create (admin_roster_t *self, dt_group_plan_t *plan)
 {
     admin_work_t *work = &self->work;
@@ -222,10 +248,7 @@ int admin_replicas_create (admin_roster_t *self, dt_group_plan_t *plan)
     s_add_on_all (work, self, plan, "is there");
     rc = admin_work_conclude (work);
     rc = rc ? rc : s_await_leader (work, self);
-    if (rc == 0) {
-        admin_mounts_update_catalog (work->caller->client); // Other nodes then refuse the id.
-    }
-    return rc;
+    return rc ? rc : s_check_recorded (self);
 }
 
 bool admin_replicas_were_removed (admin_roster_t *self, const dt_group_plan_t *plan)
@@ -430,13 +453,13 @@ static int s_check_mounts (service_caller_t *caller, uint32_t group)
     return rc;
 }
 
-int admin_replicas_remove (admin_roster_t *self, bool keeps_state)
+int admin_replicas_remove (admin_roster_t *self, admin_removal_t how)
 {
     admin_work_t *work = &self->work;
     int rc = s_check_mounts (work->caller, work->group);
-    rc = rc ? rc : admin_subtree_check_removal (work->caller, work->group);
+    rc = rc ? rc : admin_subtree_check_removal (work->caller, work->group, how.ends_sessions);
     rc = rc ? rc : admin_transactions_check_removal (work->caller, work->group);
-    rc = rc || !keeps_state || work->is_dry_run ? rc : s_keep_last_state (work, self);
+    rc = rc || !how.keeps_state || work->is_dry_run ? rc : s_keep_last_state (work, self);
     rc = rc ? rc : s_remove (work, self, NULL);
     if (work->undone > 0 && !work->is_denied) {
         service_warn (work->caller,

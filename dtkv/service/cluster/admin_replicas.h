@@ -27,9 +27,13 @@ int admin_replicas_set (const admin_work_t *work, const dt_group_setting_t *sett
 // has failed again. *count becomes their number.
 int admin_replicas_restart (admin_roster_t *self, const dt_node_ids_t *ids, uint32_t *count);
 
-// Remove the group from all nodes, unless it is mounted or takes part in a move. With `keeps_state`,
-// each node first takes a snapshot of its last state.
-int admin_replicas_remove (admin_roster_t *self, bool keeps_state);
+typedef struct {
+    bool keeps_state;   // Each node first takes a snapshot of the group's last state.
+    bool ends_sessions; // Go on even if its sessions may own keys in a subtree that has moved.
+} admin_removal_t;
+
+// Remove the group from all nodes, unless it is mounted or takes part in a move.
+int admin_replicas_remove (admin_roster_t *self, admin_removal_t how);
 
 // Refuse if one of these nodes is a member. A rival hosts another group with the same id, in which it
 // may well be one. The rivals are stored in *rivals.

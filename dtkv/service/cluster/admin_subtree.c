@@ -202,27 +202,26 @@ static bool s_is_arriving (service_caller_t *caller, uint32_t group,
                               : code != DT_UNKNOWN_GROUP;
 }
 
-static void s_warn_of_sessions (service_caller_t *caller, uint32_t group,
-                                const protocol_departure_t *departure)
+// Sessions stay behind in a move. The group cannot tell which of them own something elsewhere.
+static int s_check_sessions (service_caller_t *caller, uint32_t group)
 {
     const dt_call_options_t options = s_brief (caller, group);
     dt_result_t *result;
     admin_page_t page;
-    if (admin_page_sessions (&page, caller->client, &options, 0, 1, &result) == DT_SUCCESS &&
-        page.left > 0) {
-        service_warn (
-            caller,
-            "warning: group %" PRIu32 " has moved %.*s to group %" PRIu32
-            " and still has open sessions. "
-            "Once it is removed, the keys and locks that they own there expire after the session's "
-            "time to live, unless their client has a session in group %" PRIu32,
-            group, (int) departure->path.bytes, (const char *) departure->path.data,
-            departure->target, departure->target);
-    }
+    const int code = admin_page_sessions (&page, caller->client, &options, 0, 1, &result);
+    const bool has_none = code == DT_SUCCESS && page.left == 0;
     dt_result_free (&result);
+    return has_none ? 0
+                    : service_complain (
+                          caller, DT_BAD_CHANGE,
+                          "group %" PRIu32 " was not removed from any node: it %s open sessions, "
+                          "and the keys and locks that they own in a moved subtree would expire. "
+                          "Restart their programs (see dtctl --group %" PRIu32 " session ls), or "
+                          "give --yes to end the sessions",
+                          group, code == DT_SUCCESS ? "still has" : "may still have", group);
 }
 
-int admin_subtree_check_removal (service_caller_t *caller, uint32_t group)
+int admin_subtree_check_removal (service_caller_t *caller, uint32_t group, bool ends_sessions)
 {
     protocol_subtree_status_t status;
     const protocol_departure_t *departure = &status.departure;
@@ -236,8 +235,9 @@ int admin_subtree_check_removal (service_caller_t *caller, uint32_t group)
         rc = s_refuse_removal (caller, group, "out of", departure->path);
     } else if (status.arrival.source != 0 && s_is_arriving (caller, group, &status.arrival)) {
         rc = s_refuse_removal (caller, group, "into", status.arrival.path);
-    } else if (departure->phase == PROTOCOL_SUBTREE_DONE) {
-        s_warn_of_sessions (caller, group, departure);
+    } else if (!ends_sessions &&
+               (departure->phase == PROTOCOL_SUBTREE_DONE || status.switch_index != 0)) {
+        rc = s_check_sessions (caller, group);
     }
     dt_result_free (&result);
     return rc;

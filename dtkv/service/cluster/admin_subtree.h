@@ -28,9 +28,9 @@ uint32_t admin_subtree_next_group (service_caller_t *caller, uint32_t group, dt_
 // Say which subtree a group is moving away, if any. False if the principal lacks the permission to ask.
 bool admin_subtree_tell_move (service_caller_t *caller, uint32_t group);
 
-// Before a group is removed: refuse if it takes part in a move, and warn about sessions that may own
-// keys which have moved away. A group that does not answer is judged by the plans alone, because a
-// broken group must remain removable.
-int admin_subtree_check_removal (service_caller_t *caller, uint32_t group);
+// Before a group is removed: refuse if it takes part in a move. Without `ends_sessions`, also refuse
+// if it has sessions that may own keys which have moved away. A group that does not answer is judged
+// by the plans alone, because a broken group must remain removable.
+int admin_subtree_check_removal (service_caller_t *caller, uint32_t group, bool ends_sessions);
 
 #endif // ADMIN_SUBTREE_H
