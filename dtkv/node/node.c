@@ -432,7 +432,8 @@ static int s_start (node_t *self, const char **why)
                  self->config->node_id, (unsigned long long) self->cluster_id,
                  self->config->data_dir, self->ports.service);
     node_rules_init (&self->rules, node_rules_new_board (self->config, &self->groups),
-                     self->ports.judge, &self->node, self->shares);
+                     self->ports.judge, &self->node, self->shares,
+                     *self->config->initial_admin);
     if (self->store) {
         node_store.heed (self->store, self->rules.board);
     }

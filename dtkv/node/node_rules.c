@@ -6,6 +6,12 @@ static bool s_admits (void *board, const curve_key_t *key)
     return rules_board_admits (board, key->bytes);
 }
 
+// The first rules take two writes. Between them, the administrator must wait and not be refused.
+static bool s_admits_or_defers (void *board, const curve_key_t *key)
+{
+    return rules_board_is_empty (board) || s_admits (board, key);
+}
+
 static void s_on_news (void *argument)
 {
     const node_rules_t *self = argument;
@@ -28,11 +34,13 @@ rules_board_t *node_rules_new_board (const node_config_t *config, const node_gro
 }
 
 void node_rules_init (node_rules_t *self, rules_board_t *board, zap_server_t *judge,
-                      raft_node_t **node, node_shares_t *shares)
+                      raft_node_t **node, node_shares_t *shares, bool has_initial_admin)
 {
     *self = (node_rules_t){board, judge, node, shares};
     rules_board_on_news (self->board, s_on_news, self);
-    zap_server_set (judge, ZAP_CLIENTS, &(key_table_t){.admits = s_admits, .argument = board});
+    zap_server_set (judge, ZAP_CLIENTS,
+                    &(key_table_t){.admits = has_initial_admin ? s_admits_or_defers : s_admits,
+                                   .argument = board});
 }
 
 void node_rules_deinit (node_rules_t *self)

@@ -21,7 +21,7 @@ rules_board_t *node_rules_new_board (const node_config_t *config, const node_gro
 
 // Takes the board over. What is borrowed outlives it.
 void node_rules_init (node_rules_t *self, rules_board_t *board, zap_server_t *judge,
-                      raft_node_t **node, node_shares_t *shares);
+                      raft_node_t **node, node_shares_t *shares, bool has_initial_admin);
 
 // After the node's actors have ended.
 void node_rules_deinit (node_rules_t *self);

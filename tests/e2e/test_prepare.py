@@ -134,6 +134,10 @@ def test_a_node_with_an_initial_administrator_never_serves_without_rules(workspa
     dtctl(workspace, local, "access", "rm", "admin")
     node.restart(initial_admin=keys["admin"]["public_key"])
     node.ctl(admin, "get", "k", code=5)
+    dtctl(
+        workspace, local, "access", "rm", "other"
+    )  # As between the two writes of the first rules.
+    node.ctl(admin, "-t", "1s", "get", "k", code=6)
 
 
 def refusal(node):
