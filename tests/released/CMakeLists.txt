@@ -1,5 +1,5 @@
-# Today's version is compared with each release in the file `releases`, which `build` makes from the git
-# history. If the history does not contain a release, the tests that need its programs are skipped.
+# Today's version is compared with the last release in the file `releases`, and opens the data of all of them. `build`
+# makes a release from the git history. If the history lacks it, the tests that need its programs are skipped.
 #
 # Some speak the protocol themselves, with Debian's pyzmq and msgpack: hence Debian's Python.
 #
@@ -19,41 +19,32 @@ endfunction ()
 set_property (DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases)
 file (STRINGS releases versions)
 list (TRANSFORM versions REPLACE " .*" "")
+list (GET versions -1 last)
 foreach (version IN LISTS versions)
     add_test (NAME released_build_${version} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build ${version})
     set_tests_properties (released_build_${version} PROPERTIES
                           LABELS e2e FIXTURES_SETUP released_${version} SKIP_RETURN_CODE 77 TIMEOUT 3600)
 
-    set (names backups data examples libraries mixture programs upgrade)
-    set (kept_names kept surface) # These need no history.
-    if (version VERSION_GREATER_EQUAL 0.2.0)
-        list (APPEND names clients gateway group_ids guarded_upgrade subtree)
+    set (names data) # The release writes the data of these.
+    set (kept_names kept) # These need no history.
+    if (version VERSION_EQUAL 0.2.0 OR version STREQUAL last)
+        list (APPEND names group_ids) # 0.2.0 allowed an id that is now reserved.
     endif ()
-    if (version VERSION_GREATER_EQUAL 0.2.0 AND version VERSION_LESS 0.4.0)
-        list (APPEND names scripts_all)
-    endif ()
-    if (version VERSION_LESS 0.2.0)
-        list (APPEND names packages level) # what 0.1.0 does not know
-    elseif (version VERSION_LESS 0.3.0)
-        list (APPEND names packages older_nodes)
-    else ()
-        list (APPEND names applied_files everything_all going_back packages_all programs_all)
+    if (version VERSION_GREATER_EQUAL 0.3.0)
+        list (APPEND names applied_files everything_all)
         list (APPEND kept_names kept_cluster kept_formats)
-    endif ()
-    if (version VERSION_EQUAL 0.3.0)
-        list (APPEND names mounted_watches) # Its watches stop at mount points.
-    elseif (version VERSION_GREATER_EQUAL 0.4.0)
-        list (APPEND names reads_across)
     endif ()
     if (version VERSION_EQUAL 0.4.0)
         list (APPEND names large_types) # Its groups are at level 11.
     endif ()
+    if (version STREQUAL last)
+        list (APPEND names backups clients examples gateway going_back guarded_upgrade level libraries mixture
+                           packages_all prepared programs programs_all reads_across subtree suite upgrade)
+        list (APPEND kept_names surface)
+    endif ()
     foreach (name IN LISTS names)
         released_test (${name} ${version} FIXTURES_REQUIRED released_${version})
     endforeach ()
-    if (scripts_all IN_LIST names)
-        set_tests_properties (released_scripts_all_${version} PROPERTIES TIMEOUT 3600)
-    endif ()
     foreach (name IN LISTS kept_names)
         released_test (${name} ${version})
     endforeach ()
@@ -65,10 +56,9 @@ foreach (name formats frozen_suite)
     set_tests_properties (released_${name} PROPERTIES LABELS e2e)
 endforeach ()
 
-# CI builds only the last release.
-list (GET versions -1 last)
-released_test (suite ${last} FIXTURES_REQUIRED released_${last})
 released_test (suite_all ${last} FIXTURES_REQUIRED released_${last} TIMEOUT 7200)
+
+# CI builds only the last release.
 get_property (tests DIRECTORY PROPERTY TESTS)
 foreach (test IN LISTS tests)
     if (test MATCHES "^released_packages_")
@@ -81,7 +71,7 @@ foreach (test IN LISTS tests)
 endforeach ()
 dt_schedule ("^released_build_" COST 1000 ALONE)
 dt_schedule ("^released_(clients|mixture|programs)_" COST 100)
-dt_schedule ("^released_(programs|scripts)_" BUSY) # these run four test files at a time
+dt_schedule ("^released_programs_" BUSY) # these run four test files at a time
 dt_schedule ("^released_suite_" ALONE)
 
 dt_new_seeds (released_mixture 1 test_mixture.py)

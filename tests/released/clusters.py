@@ -6,7 +6,7 @@ from collections.abc import Callable
 import release
 from cluster import Load
 from contents import GROUPS, SMALL, Contents
-from lib import Cluster, Node, Ran, Workspace, check, check_equal, until
+from lib import Cluster, Node, Workspace, check, check_equal, until
 
 
 def _settle(cluster: Cluster) -> None:
@@ -30,7 +30,7 @@ def _settle(cluster: Cluster) -> None:
         )
 
 
-def _lead(cluster: Cluster, number: int) -> None:
+def lead(cluster: Cluster, number: int) -> None:
     """Have a node lead, and take a write."""
     until(
         lambda: cluster.ctl("transfer-leader", str(number), code=None).code == 0
@@ -70,6 +70,13 @@ def _check_catalog(cluster: Cluster) -> None:
     until(lambda: shown() == wanted, f"the catalog shows {wanted}", period_s=0.2)
 
 
+def levels(asked: Cluster | Node) -> dict[int, int]:
+    """The feature level of each group."""
+    return {
+        row["group"]: row["level"] for row in asked.ctl("level", "show", "-o", "json").records()
+    }
+
+
 def released_cluster(workspace: Workspace, **settings: str) -> Cluster:
     cluster = Cluster(workspace, groups="1,5", **SMALL, **settings)
     for node in cluster.nodes.values():
@@ -87,6 +94,7 @@ def upgrade_under_load(
     workspace = cluster.workspace
     contents.fill()
     before = contents.tell(without="lin")  # the load writes there
+    levels_before = levels(cluster)
     load = Load(workspace, cluster.endpoints, 600, timeout_ms=3000, rate=100, **load_settings)
 
     def change(number: int, build: str, away: bool = False) -> None:
@@ -94,14 +102,14 @@ def upgrade_under_load(
         after_each()
 
     change(1, workspace.build)
-    _lead(cluster, 1)  # today's leads released ones
+    lead(cluster, 1)  # today's leads released ones
     change(2, workspace.build, away=True)  # by a snapshot of either version
-    _lead(cluster, 3)  # the released one leads today's
+    lead(cluster, 3)  # the released one leads today's
     contents.use("mixed")
     change(3, workspace.build)
     _check_catalog(cluster)
     change(1, release.BUILD, away=True)  # back, by a snapshot of today's
-    _lead(cluster, 1)
+    lead(cluster, 1)
     until(
         lambda: f"version {release.VERSION}" in cluster.nodes[2].ctl("node", "ls", code=None).text,
         "node ls shows that a node has gone back",
@@ -109,29 +117,9 @@ def upgrade_under_load(
     )
 
     load.finish(writes_min=500)
+    check_equal(levels(cluster), levels_before, "the levels")
     _settle(cluster)
     told = contents.tell()
     for topic, records in before.items():
         lost = [record for record in records if record not in told[topic]]
         check(not lost, f"{topic}: {lost[:3]}")
-
-
-def eventually(node: Node, wanted: str, *arguments: str) -> Ran:
-    def look() -> Ran | None:
-        ran = node.ctl(*arguments, code=None)
-        return ran if wanted in ran.text + ran.err else None
-
-    return until(look, f"{arguments} says {wanted!r}", 30, 0.1)
-
-
-def start_apart(cluster: Cluster, number: int, group: int) -> Node:
-    """Start a released node that hosts one group, and shares none with the other nodes."""
-    members = " ".join(f"{i}={cluster.peer[i]},{cluster.service[i]}" for i in cluster.nodes)
-    node = cluster._node(number, join="yes", members=members, groups="none")
-    node.build = release.BUILD
-    node.start()
-    where = f"{number}={cluster.peer[number]},{cluster.service[number]}"
-    adding = ("group", "add", str(group), "--voters", str(number), "--node", where)
-    release.ctl(cluster.endpoints, "--timeout", "30s", *adding)
-    node.ctl("--timeout", "30s", "--group", str(group), "put", "k", "APART")
-    return node

@@ -158,7 +158,7 @@ class Contents:
 
     def use(self, name: str) -> None:
         """Write below a directory in every way there is."""
-        # This comes first because it gives SMALL segments their full length: see full_segments.py.
+        # This comes first, and gives SMALL segments their full length. Bulk writes can crash 0.1.0 until then.
         self.write("put", "-p", f"{name}.large", "-", stdin=b"0123456789abcdef" * 12000)
         self.write("import", os.path.join(release.SOURCE, "docs/adr"), "--to", f"{name}.import")
         self.write("--group", "5", "put", "-p", f"{name}.k", "five")
@@ -455,9 +455,9 @@ def check_enforced(node: lib.Node, name: str) -> None:
         check_equal(ran.code, code, f"may {name} {verb}? {ran.text}{ran.err}")
 
 
-def digests(workspace: lib.Workspace, source: str, build: str) -> dict[int, tuple[int, str]]:
-    """{group: (index, digest)} that a version finds in a stopped node's directory or in backups, the log carried out to its end."""
-    place = workspace.directory(f"digests-{len(os.listdir(workspace.path))}")
+def _restored(workspace: lib.Workspace, source: str, build: str) -> str:
+    number = len(os.listdir(workspace.path))
+    place = workspace.directory(f"digests-{number}")
     lib.run(
         [
             workspace.program("dtd", build),
@@ -468,9 +468,15 @@ def digests(workspace: lib.Workspace, source: str, build: str) -> dict[int, tupl
             "--groups",
             ",".join(GROUPS),
             "--cluster-id",
-            "9",
+            str(1000 + number),
         ]
     )
+    return place
+
+
+def digests(workspace: lib.Workspace, source: str, build: str) -> dict[int, tuple[int, str]]:
+    """{group: (index, digest)} that a version finds in a stopped node's directory or in backups, the log carried out to its end."""
+    place = _restored(workspace, source, build)
     found = lib.run(
         [
             workspace.program("storage/dtutl", build),
@@ -483,6 +489,18 @@ def digests(workspace: lib.Workspace, source: str, build: str) -> dict[int, tupl
         ]
     ).records()
     return {record["group"]: (record["index"], record["state_digest"]) for record in found}
+
+
+def check_replayed_alike(workspace: lib.Workspace, source: str) -> list[int]:
+    """The release and today's version find the same state in a stopped node's directory. Returns its groups.
+
+    A restore ends sessions only since 0.5.0, so today's version restores both results once more."""
+    released, today = (
+        digests(workspace, _restored(workspace, source, build), workspace.build)
+        for build in (release.BUILD, workspace.build)
+    )
+    check_equal(today, released, "digests")
+    return sorted(today)
 
 
 def check_same(told: dict[str, list[Any]], before: dict[str, list[Any]], when: str) -> None:

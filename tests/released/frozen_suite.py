@@ -8,7 +8,8 @@ from xml.etree import ElementTree
 
 from lib import check, check_equal, run
 
-REASONS = ("wrong", "refused", "racy")
+CERTAIN = ("wrong", "refused", "broken")
+REASONS = (*CERTAIN, "racy")
 
 # How lib.py, the client cases and Node.js name a failed test, and how they end.
 FAILED = re.compile(r"^(\w+) FAILED \(|^not ok \d+ - (.+)", re.M)
@@ -61,11 +62,11 @@ def unexpected_failures(folder: Path, exceptions: Exceptions, *arguments: str) -
     results = _ctest(folder, *arguments)
     unexpected, excepted, passed = [], 0, 0
     for result in results:
-        broken = exceptions.unlisted(result, "wrong", "refused")
+        broken = exceptions.unlisted(result, *CERTAIN)
         if broken and not exceptions.unlisted(result, *REASONS):
             print(f"REPEATED: {result.program} of the release, for its racy {', '.join(broken)}")
             (result,) = _ctest(folder, "-R", f"^{result.program}$")
-            broken = exceptions.unlisted(result, "wrong", "refused")
+            broken = exceptions.unlisted(result, *CERTAIN)
         excepted += len(result.failures) - len(broken)
         passed += len(re.findall(r"^\w+ ok \(", result.output, re.M))
         unexpected += [f"{result.program} {test}" for test in broken]

@@ -4,7 +4,7 @@ usage: DT_RELEASE=VERSION kept.py
 
 Writes kept-VERSION.tar.xz, or the file that DT_KEPT names: the directory of a node that was killed, its backups, and
 told.json, what was in them. Since 0.3.0 it also has the files of kept_cluster.py, since 0.4.0 those of
-kept_sharded.py, and since 0.5.0 those of kept_level_12.py.
+kept_sharded.py, since 0.5.0 those of kept_level_12.py, and since 0.6.0 those of kept_outside.py.
 """
 
 import hashlib
@@ -14,6 +14,7 @@ from typing import Any
 
 import kept_cluster
 import kept_level_12
+import kept_outside
 import kept_sharded
 import release
 from contents import Contents, digests
@@ -81,6 +82,9 @@ def main() -> None:
         if release.since("0.5.0"):
             kept_level_12.write(workspace)
             names += [kept_level_12.NODE, kept_level_12.STREAM]
+        if release.since("0.6.0"):
+            kept_outside.write(workspace)
+            names.append(kept_outside.FOLDER)
         workspace.file("told.json", json.dumps(told))
         flags = ("--sparse", "--owner=0", "--group=0", "--exclude=reserve")
         run(["tar", "-cJf", PATH, *flags, "-C", workspace.path, *names])

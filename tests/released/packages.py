@@ -4,19 +4,28 @@ import os
 import shutil
 
 import release
+import upgrade_steps
 from lib import ROOT, SKIPPED, Skipped, Workspace, check_equal, run
 
 PYTHON = "dtkv/client/python"
 JS = "dtkv/client/js"
-LIBRARIES = ("client", "node", "engine") if release.since("0.5.0") else ("client", "node")
+LIBRARIES = ("client", "node", "engine")
 
 
 def released_source(workspace: Workspace) -> str:
     """A copy of the released packages and their tests, which a test may change."""
     source = workspace.directory("source")
-    for folder in (PYTHON, JS, "tests/clients", "tests/e2e", "tests/python_client"):
+    for folder in (
+        PYTHON,
+        JS,
+        "tests/clients",
+        "tests/e2e",
+        "tests/python_client",
+        "demos",
+        "docs/use",
+    ):
         shutil.copytree(os.path.join(release.SOURCE, folder), os.path.join(source, folder))
-    release.steady_clusters(source)
+    upgrade_steps.take(source, "nodes")
     return str(source)
 
 

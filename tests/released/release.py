@@ -1,7 +1,7 @@
 """release - the released version that a test compares today's with.
 
 The file `releases` lists the versions, oldest first. The environment variable DT_RELEASE chooses one of
-them; the default is the first. ctest runs each test file once for each release that it applies to.
+them; the default is the last. Only the tests of stored data apply to the earlier ones.
 
 The release's programs are in BUILD, laid out as in today's build directory (tests/released/build makes
 them). Its headers and libraries are in INSTALL, its sources in SOURCE. A node runs the released dtd when
@@ -14,8 +14,6 @@ A test file ends with release.main(globals()) in place of lib.main.
 """
 
 import os
-import pathlib
-import shutil
 import subprocess
 import sys
 from collections.abc import Callable
@@ -29,10 +27,11 @@ import lib  # noqa: E402  its folder is known only now
 with open(os.path.join(HERE, "releases"), encoding="utf-8") as _file:
     COMMITS = {version: commit for version, commit in map(str.split, _file)}
 VERSIONS = list(COMMITS)
-VERSION = os.environ.get("DT_RELEASE", VERSIONS[0])
+VERSION = os.environ.get("DT_RELEASE", VERSIONS[-1])
 if VERSION not in VERSIONS:
     sys.exit(f"DT_RELEASE={VERSION} is not a release; choose one of {', '.join(VERSIONS)}")
 
+IS_LAST = VERSION == VERSIONS[-1]
 ALL = "DT_ALL" in os.environ  # Run more of the release's own tests than CI has time for.
 
 PLACE = os.path.join(lib.ROOT, "build/released", VERSION)
@@ -74,38 +73,7 @@ def ctl(
     )
 
 
-AWAIT_RULE = """\
-        ask = ("get", "@access.who." + name)
-        rule = self.admin(*ask).out
-        for number in [number for number, node in self.cluster.nodes.items() if node.alive()]:
-            lib.until(lambda: self.door(number, *ask, "--consistency", "stale", code=None).out == rule, name)
-"""
-
-
-def steady_clusters(source: str) -> None:
-    """Make the clusters of the released tests, in a copy of SOURCE, fit for a busy machine.
-
-    They get reserved ports, because any connection could take those that the released lib.py chose.
-    They also get dtd's default election time, because one slow sync outlasts 500 ms.
-    And adding a principal waits until the followers know it. Releases since 0.3.0 do all of this.
-    """
-    if since("0.3.0"):
-        return
-    folder = pathlib.Path(source, "tests/e2e")
-    shutil.copy(lib.__file__, folder / "todays_lib.py")
-    text = (folder / "lib.py").read_text(encoding="utf-8")
-    hasty = '"election_time": "500ms"'
-    lib.check(hasty in text, f"the released lib.py holds {hasty}")
-    text = text.replace(hasty, '"election_time": "1s"') + "\nfrom todays_lib import free_ports\n"
-    (folder / "lib.py").write_text(text, encoding="utf-8")
-    if since("0.2.0"):
-        text = (folder / "test_access.py").read_text(encoding="utf-8")
-        added = '            self.admin("access", "grant", name, *grant.split())\n'
-        lib.check(text.count(added) == 1, f"the released test_access.py holds {added}")
-        (folder / "test_access.py").write_text(text.replace(added, added + AWAIT_RULE), "utf-8")
-
-
-def main(names: dict[str, Any], first: str = VERSIONS[0]) -> None:
+def main(names: dict[str, Any], first: str = VERSIONS[-1]) -> None:
     """lib.main, once the release is built; if it cannot be built here, say so and end as skipped.
 
     `first` is the oldest release that the tests apply to."""

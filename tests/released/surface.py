@@ -1,8 +1,8 @@
 """surface - what scripts, clients and monitoring rely on, as plain lines: taken from programs, documents and a node.
 
-usage: DT_RELEASE=VERSION surface.py
+usage: surface.py
 
-Writes surface-VERSION.txt from that release. test_surface.py looks for each of its lines in today's.
+Writes surface-VERSION.txt from the last release. test_surface.py looks for each of its lines in today's.
 """
 
 import os
@@ -75,9 +75,6 @@ ASKED = (
     "get none",
     "lock held -- SELF lock --list held",
     "unlock held",
-)
-# What 0.2.0 added.
-ASKED_0_2_0 = (
     "quota set a --keys 100 --bytes 1MiB",
     "quota show",
     "session open --id 4711 --ttl 10h",
@@ -92,8 +89,8 @@ ASKED_0_2_0 = (
     "snapshot restore FILE a --to back",
     "forget 4",
 )
-# What 0.3.0 added.
-ASKED_0_3_0 = (
+# These need the catalog.
+ASKED_LATER = (
     "versions conf --count 5 --age 1d",
     'apply - --to conf --format json -m why|{"port": 1}',
     'apply - --to conf --format json --dry-run|{"port": "any"}',
@@ -133,8 +130,7 @@ ASKED_0_3_0 = (
     "backup restore BACKUP i --to again",
     "raise-index --by 1000",
 )
-# What 0.4.0 added.
-ASKED_0_4_0 = (
+ASKED_OF_A_SHARDED_TREE = (
     "put --type number conf.size 1",
     "secret conf.size",
     'apply - --to ordered --format json --keep-order|{"z": 1, "a": 2}',
@@ -143,18 +139,17 @@ ASKED_0_4_0 = (
     "queue cancel q.t w 2",
     "timer set q.t yearly v --cron @yearly --zone Asia/Tokyo",
     "timer show q.t yearly",
-)
-# The second command lists the first one's transaction only until the coordinator's next tick.
-ASKED_ACROSS = ("txn -|then put a.across 1\nput across 1", "transactions")
-# What 0.5.0 added.
-ASKED_0_5_0 = (
     "set guessed 1",
     "del guessed",
     "topic add -p deep.er.t",
     "queue add -p deep.jobs w",
     'apply -p - --to deep.down.conf --format json|{"port": 1}',
     "import -p FILES --to deep.files.i",
+    "log guessed --removed",
+    "prepare --dir PREPARED --in-place --etcd db1 db2 db3",
 )
+# The second command lists the first one's transaction only until the coordinator's next tick.
+ASKED_ACROSS = ("txn -|then put a.across 1\nput across 1", "transactions")
 ASKED_ABOUT_RULES = (
     "access init --open",
     "access add alice",
@@ -270,9 +265,8 @@ def _settings(dtd: str, old_defaults: dict[str, str] | None = None) -> Iterable[
 
 def of_protocol(source: str) -> Iterable[str]:
     """Numbers and names, as the document tells them; other tests hold the programs to that."""
-    # Up to 0.4.0, the first page also has the operations.
-    pages = Path(source, "docs/PROTOCOL.md"), Path(source, "docs/reference/OPERATIONS.md")
-    text = "".join(page.read_text(encoding="utf-8") for page in pages if page.exists())
+    pages = (Path(source, f"docs/{name}.md") for name in ("PROTOCOL", "reference/OPERATIONS"))
+    text = "".join(page.read_text(encoding="utf-8") for page in pages)
     tables = re.findall(r"^(\|.*\|)\n\|[-|]+\|\n((?:\|.*\|\n)+)", text, re.M)
     for head, rows in tables:
         headings = [cell.strip() for cell in head.strip("|").split("|")]
@@ -380,7 +374,7 @@ def _gateway(workspace: Workspace, build: str, endpoints: str) -> Iterable[str]:
             yield from _metric_names("gateway metric", answer.read().decode())
 
 
-def _commands(
+def commands(
     workspace: Workspace, build: str, endpoints: str, lines: Iterable[str]
 ) -> Iterable[str]:
     env = {
@@ -394,6 +388,7 @@ def _commands(
         "FOLDER": os.path.join(workspace.path, "folder"),
         "FILE": os.path.join(workspace.path, "file"),
         "BACKUP": os.path.join(workspace.path, "backup"),
+        "PREPARED": os.path.join(workspace.path, "prepared"),
         "SELF": _program(build, "dtctl"),
     }
     for line in lines:
@@ -413,46 +408,35 @@ def _all_have_reported(build: str, endpoints: str) -> bool:
 
 def _across(workspace: Workspace, build: str, endpoints: str) -> list[str]:
     """Empty if the transaction was already forgotten."""
-    lines = list(_commands(workspace, build, endpoints, ASKED_ACROSS))
+    lines = list(commands(workspace, build, endpoints, ASKED_ACROSS))
     return lines if any(line.startswith("json transactions:") for line in lines) else []
 
 
 def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
     """Fields of JSON output, exit codes, HTTP routes, pages for monitoring and metrics."""
-    console = {"console": "tcp://127.0.0.1:*"} if release.since("0.2.0") else {}
     cluster = Cluster(
-        workspace, metrics="tcp://127.0.0.1:*", election_time="2s", **console
+        workspace, metrics="tcp://127.0.0.1:*", console="tcp://127.0.0.1:*", election_time="2s"
     )  # one leader all the time: it tells most
     for node in cluster.nodes.values():
         node.build = build
     cluster.start()
     leader = cluster.nodes[cluster.leader()]
     endpoints = ",".join([leader.endpoint, cluster.endpoints])
-    yield from _commands(workspace, build, endpoints, ASKED)
-    if release.since("0.2.0"):
-        yield from _commands(workspace, build, endpoints, ASKED_0_2_0)
-        yield from _routes(leader)
-        if gateway.is_built(build):
-            yield from _gateway(workspace, build, endpoints)
-        if release.since("0.3.0"):
-            until(
-                lambda: _all_have_reported(build, endpoints),
-                "the catalog has all nodes",
-                period_s=0.1,
-            )
-            yield from _commands(workspace, build, endpoints, ASKED_0_3_0)
-        if release.since("0.4.0"):
-            yield from until(lambda: _across(workspace, build, endpoints), "a listed transaction")
-            yield from _commands(workspace, build, endpoints, ASKED_0_4_0)
-        if release.since("0.5.0"):
-            yield from _commands(workspace, build, endpoints, ASKED_0_5_0)
-        yield from _commands(workspace, build, admin_socket(leader), ASKED_ABOUT_RULES)
+    yield from commands(workspace, build, endpoints, ASKED)
+    yield from _routes(leader)
+    if gateway.is_built(build):
+        yield from _gateway(workspace, build, endpoints)
+    until(lambda: _all_have_reported(build, endpoints), "the catalog has all nodes", period_s=0.1)
+    yield from commands(workspace, build, endpoints, ASKED_LATER)
+    yield from until(lambda: _across(workspace, build, endpoints), "a listed transaction")
+    yield from commands(workspace, build, endpoints, ASKED_OF_A_SHARDED_TREE)
+    yield from commands(workspace, build, admin_socket(leader), ASKED_ABOUT_RULES)
 
     def metrics() -> set[str]:
         """Any node may be the reconciler, which has some metrics only while it knows the cluster's health."""
         lines = {line for node in cluster.nodes.values() for line in _metrics(node)}
         has_health = "metric dongting_cluster_groups gauge" in lines
-        return lines if has_health or not release.since("0.3.0") else set()
+        return lines if has_health else set()
 
     yield from until(metrics, "the reconciler knows the cluster's health", period_s=0.2)
 
@@ -462,7 +446,7 @@ def main() -> None:
     lines = {
         *of_programs(release.BUILD),
         *of_protocol(release.SOURCE),
-        *(of_openapi(release.SOURCE) if release.since("0.3.0") else ()),
+        *of_openapi(release.SOURCE),
         *of_nodes(workspace, release.BUILD),
     }
     workspace.close(False)

@@ -1,4 +1,4 @@
-"""A file that the release has applied is not drift for today's dtctl."""
+"""A file that the release has applied differs for today's dtctl at most in its order, until it is applied again."""
 
 import release
 from lib import Workspace, check, check_equal
@@ -16,24 +16,22 @@ FILES = {
 }
 
 
-def test_applied_files_are_not_drift(workspace: Workspace) -> None:
+def test_applied_files_lack_only_their_order(workspace: Workspace) -> None:
     node = workspace.node()
     for name, text in FILES.items():
         file, path = workspace.file(name, text), name.replace(".", "-")
         apply = "apply", file, "--to", path, "--prune"
         release.ctl(node.endpoint, *apply)
-        plan = release.ctl(node.endpoint, *apply, "--dry-run").text
+        drift = node.ctl("diff", path, "--file", file, code=None)
+        check(drift.code in (0, 4), drift)
+        if name != "php.ini" or release.since("0.4.0"):  # Earlier releases dropped its quotes.
+            check_equal([line for line in drift.lines if "(order: " not in line], [], name)
+        node.ctl(*apply)
         node.ctl("diff", path, "--file", file)
-        check_equal(node.ctl(*apply, "--dry-run").text, plan, name)
-        again = node.ctl(*apply, "--expect", plan.split()[-1])
-        check_equal(again.lines, ["nothing to change"], name)
-        if name == "php.ini" and not release.since("0.4.0"):  # That release dropped the quotes.
-            check("quoting" in again.err and "--keep-order" in again.err, again.err)
-            node.ctl(*apply, "--keep-order")
-            check_equal(node.ctl("export", path, "--format", "ini").out, text.encode())
-            node.ctl("diff", path, "--file", file)
+    check_equal(node.ctl("export", "php-ini", "--format", "ini").text, FILES["php.ini"])
 
 
+@release.only_if(release.IS_LAST)
 def test_plain_files_get_the_same_keys(workspace: Workspace) -> None:
     node = workspace.node()
     for name, text in (

@@ -7,7 +7,7 @@ import subprocess
 import release
 import lib  # after release, which finds its folder
 from lib import check, check_equal
-from test_backup import _restore, backup_time, cut_off_node
+from test_backup import backup_time, cut_off_node
 
 
 def test_todays_dtctl_refuses_the_old_data_of_a_released_node(workspace: lib.Workspace) -> None:
@@ -66,8 +66,7 @@ def test_todays_node_refuses_its_old_data_to_the_released_dtctl(workspace: lib.W
     _, node = cut_off_node(workspace)
     path = os.path.join(workspace.path, "old")
     release.ctl(node.endpoint, "snapshot", "take")
-    code = 6 if release.since("0.3.0") else 4  # Since then, dtctl knows this refusal.
-    said = release.ctl(node.endpoint, "snapshot", "save", path, code=code).err
+    said = release.ctl(node.endpoint, "snapshot", "save", path, code=6).err
     check(" lack acknowledged writes" in said and not os.path.exists(path), said)
     release.ctl(node.endpoint, "--consistency", "stale", "snapshot", "save", path)
     check_equal(backup_time(node), 0, "the time of the last backup")
@@ -80,12 +79,10 @@ def test_the_released_dtctl_never_saves_a_topic_without_its_messages(
     path = os.path.join(workspace.path, "backup")
     node.ctl("topic", "add", "t")
     node.ctl("publish", "t", "x" * 10000)
-    code = 4 if release.since("0.3.0") else 2  # Since then, dtctl refuses by itself.
-    said = release.ctl(node.endpoint, "snapshot", "save", path, code=code).err
+    said = release.ctl(node.endpoint, "snapshot", "save", path, code=4).err
     check("backup save" in said and not os.path.exists(path), said)
-    if release.since("0.3.0"):
-        release.ctl(node.endpoint, "backup", "save", path)
-        check(any(name.endswith(".msg") for name in os.listdir(path)), "the messages are saved")
+    release.ctl(node.endpoint, "backup", "save", path)
+    check(any(name.endswith(".msg") for name in os.listdir(path)), "the messages are saved")
 
 
 def test_the_released_dtctl_does_not_leave_out_groups_unnoticed(workspace: lib.Workspace) -> None:
@@ -94,11 +91,7 @@ def test_the_released_dtctl_does_not_leave_out_groups_unnoticed(workspace: lib.W
     cluster.ctl("--group", "104", "put", "k", "far")
     node, folder = cluster.nodes[1], os.path.join(workspace.path, "all")
     release.ctl(node.endpoint, "snapshot", "save", "--all", folder)
-    if release.since("0.3.0"):
-        check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-104.snapshot"])
-        check("older than 0.3.0 has listed" not in node.log(), node.log())
-    else:
-        node.wait_log(r"lacks at least these groups of other nodes: 104\. ")
+    check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-104.snapshot"])
 
 
 def test_a_released_node_with_a_backup_does_not_count_among_empty_ones(
@@ -111,7 +104,9 @@ def test_a_released_node_with_a_backup_does_not_count_among_empty_ones(
     cluster = lib.Cluster(workspace)
     restored = cluster.nodes[1]
     restored.build = release.BUILD
-    _restore(restored, path)
+    flags = [f"--{name.replace('_', '-')}={value}" for name, value in restored.settings.items()]
+    dtd = workspace.program("dtd", release.BUILD)
+    lib.run([dtd, "--restore", path, "--data-dir", restored.data_dir, *flags])
     for number in (2, 3):
         cluster.nodes[number].start(wait=False)
     cluster.ctl("put", "k", "new", timeout="30s")
@@ -135,10 +130,7 @@ def test_todays_dtctl_backs_up_all_groups_of_released_nodes(workspace: lib.Works
     cluster.nodes[3].kill()
     cluster.nodes[1].ctl("--timeout", "30s", "put", "k", "near")
     folder = os.path.join(workspace.path, "backup")
-    said = cluster.nodes[1].ctl("backup", "save", folder).err
-    if not release.since("0.3.0"):  # There is no catalog that lists the groups.
-        check(said.count("\n") == 2 and "node 3 did not answer" in said, said)
-        check("cannot list the nodes that share no group with them" in said, said)
+    cluster.nodes[1].ctl("backup", "save", folder)
     cluster.nodes[1].ctl("backup", "verify", folder)
     new = workspace.node("new", start=False, groups="1,104")
     new.build = release.BUILD
@@ -148,7 +140,6 @@ def test_todays_dtctl_backs_up_all_groups_of_released_nodes(workspace: lib.Works
     check_equal(new.ctl("--group", "104", "get", "k").text, "far")
 
 
-@release.only_if(release.since("0.3.0"))
 def test_the_released_dtctl_backs_up_a_revived_group(workspace: lib.Workspace) -> None:
     cluster = lib.Cluster(workspace).start()
     first, old, new = (os.path.join(workspace.path, name) for name in ("first", "old", "new"))
@@ -168,13 +159,11 @@ def test_the_released_dtctl_backs_up_a_revived_group(workspace: lib.Workspace) -
     )
     check("restore not finished" in node.ctl("topic", "list", ".").text, "half a topic has no id")
     node.ctl("backup", "save", new, code=6)
-    code = 6 if release.since("0.4.0") else 0  # Since then, dtctl knows such topics.
-    release.ctl(node.endpoint, "backup", "verify", new, code=code)
-    release.ctl(node.endpoint, "backup", "save", old, code=code)
+    release.ctl(node.endpoint, "backup", "verify", new, code=6)
+    release.ctl(node.endpoint, "backup", "save", old, code=6)
     node.ctl("backup", "verify", old, code=6)
 
 
-@release.only_if(release.since("0.2.0"))
 def test_the_released_restore_removes_thousands_of_typed_keys(workspace: lib.Workspace) -> None:
     node = workspace.node()
     path = os.path.join(workspace.path, "backup")

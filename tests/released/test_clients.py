@@ -7,6 +7,7 @@ import shutil
 import sys
 
 import release
+import upgrade_steps
 from lib import ROOT, Workspace, check, check_equal, run
 from packages import JS, PYTHON, js_source, released_source
 
@@ -32,7 +33,7 @@ CASES = (
     "watches",
     "watches_with_state",
 )
-# Cases of 0.3.0. They need more permissions than the suite grants under access rules.
+# These need more permissions than the suite grants under access rules.
 UNGUARDED_CASES = (
     "topic_settings",
     "topic_messages",
@@ -43,6 +44,9 @@ UNGUARDED_CASES = (
     "feeds",
     "partition_publish",
 )
+
+# These parameters can be left out, but None is refused.
+NOT_NONE = r"default (If.compare within|\S+compare_and_set (expected|version)) None"
 
 # Prints what the package exports, with the methods of its classes and the members of its objects.
 JS_NAMES = """
@@ -57,10 +61,10 @@ for (const [name, value] of Object.entries(exported)) {
 def _run_cases(workspace: Workspace, source: str, *runner: str) -> None:
     """The released client cases, against today's nodes: encrypted ones with rules, where the cases allow that."""
     suite = [sys.executable, "-B", os.path.join(source, "tests/clients/suite.py")]
-    runs = [["--guarded", *(f"--case={name}" for name in CASES)]]
-    if release.since("0.3.0"):
-        runs.append([f"--case={name}" for name in UNGUARDED_CASES])
-    for flags in runs:
+    for flags in (
+        ["--guarded", *(f"--case={name}" for name in CASES)],
+        [f"--case={name}" for name in UNGUARDED_CASES],
+    ):
         ran = run([*suite, "--build", workspace.build, *flags, *runner], code=None, wait_s=250)
         check_equal(ran.code, 0, f"exit code, after\n{ran.text}{ran.err}")
         print(f"  {ran.lines[-1]}")
@@ -70,16 +74,17 @@ def _python_runner(source: str, shell: str) -> list[str]:
     return [sys.executable, "-B", os.path.join(source, "tests/python_client/runner.py"), shell]
 
 
-@release.only_if(release.since("0.3.0"))
 def test_a_c_program_built_for_the_released_library_works_with_todays(workspace: Workspace) -> None:
-    runner = os.path.join(workspace.path, "runner")
+    runner, source = os.path.join(workspace.path, "runner"), released_source(workspace)
+    upgrade_steps.take(source, "libraries")
     run(
         [
             "gcc",
             "-D_GNU_SOURCE",
+            f"-I{source}",
             f"-I{release.SOURCE}",
             f"-I{release.INSTALL}/include/dongting",
-            *glob.glob(os.path.join(release.SOURCE, "tests/clients/runner*.c")),
+            *glob.glob(os.path.join(source, "tests/clients/runner*.c")),
             f"-L{release.INSTALL}/lib",
             f"-Wl,-rpath,{workspace.build}/dtkv/client",
             "-ldongting-client",
@@ -87,7 +92,7 @@ def test_a_c_program_built_for_the_released_library_works_with_todays(workspace:
             f"-o{runner}",
         ]
     )
-    _run_cases(workspace, released_source(workspace), runner)
+    _run_cases(workspace, source, runner)
 
 
 def test_the_released_python_package_works_with_todays_node(workspace: Workspace) -> None:
@@ -97,6 +102,7 @@ def test_the_released_python_package_works_with_todays_node(workspace: Workspace
 
 def test_released_python_programs_work_with_todays_package(workspace: Workspace) -> None:
     source = released_source(workspace)
+    upgrade_steps.take(source, "libraries")
     package = os.path.join(source, PYTHON, "dongting")
     shutil.rmtree(package)
     os.symlink(os.path.join(ROOT, PYTHON, "dongting"), package)
@@ -127,7 +133,7 @@ def test_todays_python_package_has_the_released_names_and_parameters(_workspace:
     )
     check("keyword Store.put value" in released, "the interface was read")
     check_equal(
-        sorted(line for line in released - today if not line.startswith("required ")),
+        sorted(line for line in released - today if not re.match(f"required |{NOT_NONE}", line)),
         [],
         "missing today",
     )
@@ -149,6 +155,7 @@ def test_the_released_javascript_package_works_with_todays_node(workspace: Works
 
 def test_released_javascript_programs_work_with_todays_package(workspace: Workspace) -> None:
     source = js_source(workspace)
+    upgrade_steps.take(source, "libraries")
     workspace.file(f"source/{JS}/src/index.js", f"export * from '{ROOT}/{JS}/src/index.js';\n")
     _run_cases(workspace, source, "node", os.path.join(source, JS, "test/runner.js"))
 
@@ -194,4 +201,4 @@ def test_calls_that_the_released_types_allow_are_still_accepted(workspace: Works
 
 
 if __name__ == "__main__":
-    release.main(globals(), first="0.2.0")
+    release.main(globals())

@@ -1,4 +1,4 @@
-"""What the released version stored opens whole with today's, and what today's stores with the released one."""
+"""What the released version stored opens whole with today's, and what today's stores with the last release."""
 
 import glob
 import os
@@ -6,18 +6,23 @@ import time
 
 import release
 from cluster import Load
-from contents import GROUPS, SMALL, TOPIC_IDS, Contents, check_same, digests
+from contents import GROUPS, SMALL, TOPIC_IDS, Contents, check_replayed_alike, check_same
 from lib import Node, Workspace, check, check_equal, free_ports, run, until
 from test_import_export import differences, source_tree
+
+
+def _in_turn(workspace: Workspace) -> list[tuple[str, str]]:
+    """Pairs of a build that writes and one that reads."""
+    forward = (release.BUILD, workspace.build)
+    return [forward, forward[::-1]] if release.IS_LAST else [forward]
 
 
 def _check_closed(node: Node, when: str) -> None:
     """Both versions find the files of a stopped node whole, and the same state in them."""
     for build in (node.workspace.build, release.BUILD):
         run([os.path.join(build, "storage/dtutl"), "verify", "all", "--data-dir", node.data_dir])
-    today = digests(node.workspace, node.data_dir, node.workspace.build)
-    check_equal(sorted(today), sorted(map(int, GROUPS)), f"{when}: groups")
-    check_equal(today, digests(node.workspace, node.data_dir, release.BUILD), f"{when}: digests")
+    groups = check_replayed_alike(node.workspace, node.data_dir)
+    check_equal(groups, sorted(map(int, GROUPS)), f"{when}: groups")
 
 
 def _check_went_round(node: Node) -> None:
@@ -43,6 +48,8 @@ def test_data_closed_in_order_opens_whole_and_back_again(workspace: Workspace) -
     node.start()
     check_same(contents.tell(), before, "today's after the released one")
     contents.check_alive()
+    if not release.IS_LAST:
+        return
     contents.use("today")
     contents.load()
     before = contents.tell()
@@ -62,7 +69,7 @@ def test_data_of_killed_nodes_opens_whole_in_both_directions(workspace: Workspac
     contents.fill()
     before = contents.tell()
     load = Load(workspace, node.endpoint, 600)
-    for build in (workspace.build, release.BUILD, workspace.build):
+    for _, build in _in_turn(workspace):
         time.sleep(1)  # the load is what passes the time
         node.kill()
         node.build = build
@@ -70,14 +77,12 @@ def test_data_of_killed_nodes_opens_whole_in_both_directions(workspace: Workspac
         check_same(contents.tell(without="lin"), before, f"{build} after kill -9")
     load.finish(writes_min=200)
     node.kill()
-    _check_closed(node, "killed")
+    if release.IS_LAST:
+        _check_closed(node, "killed")
 
 
 def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:
-    for made_by, restored_by in (
-        (release.BUILD, workspace.build),
-        (workspace.build, release.BUILD),
-    ):
+    for made_by, restored_by in _in_turn(workspace):
         name = "released" if made_by == release.BUILD else "today"
         old = workspace.node(f"{name}-old", start=False, groups="1,5")
         old.build = (
@@ -108,17 +113,15 @@ def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:
         )
         contents.node = new.start()
         check_same(contents.tell(), before, f"restored from {name}")
-        code = 3 if release.since("0.5.0") else 0  # From level 12 on, a restore ends sessions.
-        contents.ctl("session", "keepalive", contents.session, code=code)
+        contents.ctl("session", "keepalive", contents.session, code=3)  # A restore ends sessions.
         new.stop()
 
 
 def test_exports_import_in_both_directions(workspace: Workspace) -> None:
     node = workspace.node()
     tree = source_tree(workspace)
-    today = workspace.program("dtctl")
-    released = workspace.program("dtctl", release.BUILD)
-    for name, imports, exports in (("a", released, today), ("b", today, released)):
+    for name, builds in zip("ab", _in_turn(workspace)):
+        imports, exports = (workspace.program("dtctl", build) for build in builds)
         out = os.path.join(workspace.path, name)
         run([imports, "--endpoint", node.endpoint, "import", tree, "--to", name])
         run([exports, "--endpoint", node.endpoint, "export", name, out])
@@ -135,7 +138,7 @@ def test_the_data_of_an_application_opens_with_either_version_of_the_library(
     node = workspace.node("queue", start=False, snapshot_after="64KiB")
     node.endpoint = f"tcp://127.0.0.1:{free_ports(1)[0]}"
     messages: list[str] = []
-    for build in (release.BUILD, workspace.build, release.BUILD):
+    for build in (release.BUILD, *(reader for _, reader in _in_turn(workspace))):
         queue = os.path.join(build, "demos/queue/dtqueue")
         node.build = workspace.directory(f"build{len(messages)}")
         os.chmod(
@@ -164,4 +167,4 @@ def test_the_data_of_an_application_opens_with_either_version_of_the_library(
 
 
 if __name__ == "__main__":
-    release.main(globals())
+    release.main(globals(), first=release.VERSIONS[0])

@@ -11,11 +11,12 @@ import sys
 
 import release
 from lib import ROOT, Node, Workspace, check, check_equal, free_ports, run, until
+from own_tests import copy_source
 from packages import JS, PYTHON, headers_in, install_libraries, js_source, released_source
 
 ADDRESS = "127.0.0.1:9332"  # of the node in all examples
-TOUR = "docs/start/TOUR.md" if release.since("0.5.0") else "docs/TOUR.md"
-PROTOCOL = "docs/reference/NATIVE_PROTOCOL.md" if release.since("0.5.0") else "docs/PROTOCOL.md"
+TOUR = "docs/start/TOUR.md"
+PROTOCOL = "docs/reference/NATIVE_PROTOCOL.md"
 
 # The manual's pieces of C, each as a function. The first argument selects one.
 PIECES = """
@@ -110,41 +111,24 @@ def _run_pieces(workspace: Workspace, install: str, node: Node) -> None:
 
 def test_the_examples_in_c_compile_and_run(workspace: Workspace) -> None:
     install, node = install_libraries(workspace), workspace.node()
-    (first,) = _examples(TOUR if release.since("0.2.0") else "README.md", "c", node)
+    (first,) = _examples(TOUR, "c", node)
     check_equal(run([_compile(workspace, install, "first", first)]).text, "hello\n")
     example = pathlib.Path(release.SOURCE, "dtkv/client/example.c").read_text("utf-8")
     example = example.replace('#include "dtkv/client/', '#include "')  # As they are installed.
     run([_compile(workspace, install, "example", example), node.endpoint])
-    if release.since("0.3.0"):
-        _run_pieces(workspace, install, node)
+    _run_pieces(workspace, install, node)
 
 
-@release.only_if(not release.since("0.2.0"))
-def test_the_example_of_the_first_python_client_runs(workspace: Workspace) -> None:
-    node = workspace.node()
-    (example,) = _examples("demos/python/README.md", "python", node)
-    folder = os.path.join(release.SOURCE, "demos/python")
-    check(
-        "blue" in run([sys.executable, "-B", "-c", example], cwd=folder).text, "the value is read"
-    )
-    check_equal(node.ctl("get", "app.state").text, "mine")
-
-
-@release.only_if(release.since("0.2.0"))
 def test_the_python_demo_and_the_example_of_the_protocol_run(workspace: Workspace) -> None:
     source = released_source(workspace)
     shutil.rmtree(os.path.join(source, PYTHON))
     os.symlink(os.path.join(ROOT, PYTHON), os.path.join(source, PYTHON))
-    demo = shutil.copy(
-        os.path.join(release.SOURCE, "demos/python/demo.py"),
-        workspace.directory("source/demos/python"),
-    )
+    demo = os.path.join(source, "demos/python/demo.py")
     run([sys.executable, "-B", demo, "--endpoint", workspace.node().endpoint])
     example = _examples(PROTOCOL, "python", _encrypted_node(workspace, source))[-1]
     check_equal(run([sys.executable, "-c", example], cwd=source).text, "[1, 0, 0, None]\n")
 
 
-@release.only_if(release.since("0.2.0"))
 def test_the_examples_and_the_demo_in_javascript_run(workspace: Workspace) -> None:
     """A comment after console.log says what it prints."""
     source, node = js_source(workspace), workspace.node()
@@ -169,14 +153,14 @@ def test_the_examples_and_the_demo_in_javascript_run(workspace: Workspace) -> No
     check("bob ends" in run(["node", demo, node.endpoint]).text, "the demo runs to its end")
 
 
-@release.only_if(release.since("0.5.0"))
 def test_the_guides_to_zeromq_and_to_the_engine_work(workspace: Workspace) -> None:
     """The release's own tests take the programs from its pages."""
+    source = copy_source(workspace)
     for file, test in (
         ("zmq_demos", "the_guide_works_with_curve_and_a_token"),
         ("embed", "the_counter_builds_from_the_installed_engine_and_outlives_its_leader"),
     ):
-        path = f"{release.SOURCE}/tests/e2e/test_{file}.py"
+        path = f"{source}/tests/e2e/test_{file}.py"
         run([sys.executable, "-B", path, workspace.build, f"test_{test}"])
 
 

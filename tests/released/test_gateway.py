@@ -1,13 +1,11 @@
-"""Today's gateway in front of a released node, which lacks some of the requests that it prefers."""
+"""Today's gateway in front of a released node."""
 
 import base64
-import os
 from typing import Any
 
 import release
 import etcd_lib
-import gateway
-from lib import Cluster, Workspace, check, check_equal, run, until
+from lib import Workspace, check_equal
 
 
 def _serve(workspace: Workspace) -> etcd_lib.Server:
@@ -68,65 +66,5 @@ def test_a_range_without_values_is_right_with_a_released_node(workspace: Workspa
             check_equal((counted["count"], counted.get("kvs")), (whole["count"], None), what)
 
 
-@release.only_if(not release.since("0.3.0"))
-def test_no_snapshot_is_saved_from_a_released_node(workspace: Workspace) -> None:
-    server = _serve(workspace)
-    server.ctl("put", "k", "v")
-    folder = workspace.directory("saved")
-    ran = server.ctl("snapshot", "save", os.path.join(folder, "monday.db"), code=None)
-    cause = "the node is older than 0.3.0"
-    check(ran.code != 0 and cause in ran.err and "dtctl snapshot save" in ran.err, ran)
-    check_equal(os.listdir(folder), [], "files that are left")
-    until(lambda: cause in server.log(), "the gateway logs the cause")
-
-
-@release.only_if(not release.since("0.3.0"))
-def test_the_history_is_sized_only_once_the_node_is_upgraded(workspace: Workspace) -> None:
-    etcd_lib.program(workspace)
-    node = release.node(workspace)
-    server = etcd_lib.Gateway(workspace, node.endpoint).start()
-    until(lambda: "value-bytes-max=1536KiB" in server.log(), "the gateway raises what it can")
-    for _ in range(20):  # These give the gateway the time to set a limit that it should not.
-        server.ctl("put", "k", "v")
-    node.stop()
-    node.build = workspace.build
-    node.start(memory_max="1200MiB")
-    until(lambda: "history-bytes-max=" in server.log(), "the gateway raises the history")
-    check("history-bytes-max=300MiB" in server.log(), server.log())
-
-
-@release.only_if(release.VERSION == "0.3.0")
-def test_an_import_says_that_a_release_cannot_keep_versions(workspace: Workspace) -> None:
-    source = etcd_lib.Gateway(workspace, workspace.node("source").endpoint, "source-gw").start()
-    for _ in range(3):
-        source.call("/v3/kv/put", {"key": "aw=="})
-    cluster = Cluster(workspace)
-    old = cluster.nodes[3]
-    old.build = release.BUILD
-    cluster.start()
-
-    def check_import(to: etcd_lib.Server, cause: str | None, version: str) -> None:
-        command = [workspace.program("dtctl"), "import-etcd", source.address, "--to", to.url]
-        err = run([*command, "--once", "--replace"], code=4 if cause else 0).err
-        check("cannot keep the keys' versions" in err and cause in err if cause else not err, err)
-        if cause:
-            run([*command, "--once", "--replace", "--renumber"])
-        check_equal(to.call("/v3/kv/range", {"key": "aw=="})["kvs"][0]["version"], version)
-
-    for leader, cause in ((3, "a node runs an older"), (1, "node 3 runs an older")):
-        cluster.ctl("transfer-leader", str(leader))
-        check_equal(cluster.leader(), leader)
-        copy = etcd_lib.Gateway(workspace, cluster.service[leader], f"copy{leader}").start()
-        check_import(copy, cause, "1")
-    if gateway.is_built(release.BUILD):
-        released = gateway.Gateway(workspace, release.BUILD, cluster.endpoints).start()
-        check_import(released, "Its gateway runs an older version", "1")
-    old.stop()
-    old.build = workspace.build
-    old.start()
-    cluster.settle()
-    check_import(copy, None, "3")
-
-
 if __name__ == "__main__":
-    release.main(globals(), first="0.2.0")
+    release.main(globals())

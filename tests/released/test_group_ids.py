@@ -28,16 +28,17 @@ def test_a_group_with_a_reserved_id_keeps_working(workspace: Workspace) -> None:
         node.build = release.BUILD
     cluster.start()
     cluster.ctl("--group", RESERVED, "put", "a", "old")
-    for number, node in cluster.nodes.items():
+    for node in cluster.nodes.values():
+        node.stop()
         node.build = workspace.build
-        node.restart()
-        cluster.ctl("--group", RESERVED, "put", f"after.{number}", "new", "--parents")
+    cluster.start().ctl("--group", RESERVED, "put", "-p", "after.k", "new")
     for node in cluster.nodes.values():
         check_equal(node.ctl("--group", RESERVED, "get", "a").text.strip(), "old", node.name)
-    check_equal(len(cluster.ctl("--group", RESERVED, "ls", "after").lines), 3, "keys")
+    check_equal(len(cluster.ctl("--group", RESERVED, "ls", "after").lines), 1, "keys")
     cluster.ctl("group", "rm", RESERVED)
 
 
+@release.only_if(release.IS_LAST)
 def test_a_replica_leaves_under_the_release_and_catches_up_under_it(workspace: Workspace) -> None:
     cluster = Cluster(workspace, groups="1,5")
     for node in cluster.nodes.values():
@@ -75,42 +76,15 @@ def test_a_replica_leaves_under_the_release_and_catches_up_under_it(workspace: W
 
 
 @release.only_if(not release.since("0.3.0"))
-def test_the_release_ignores_a_replica_of_the_catalog(workspace: Workspace) -> None:
-    cluster = Cluster(workspace)
-    for node in cluster.nodes.values():
-        node.build = release.BUILD  # The release cannot open a group that today's version founds.
-    cluster.start().ctl("put", "a", "founded")
-    until(lambda: cluster.ctl("cluster", code=None).code == 0, "all founders have joined")
-    for node in cluster.nodes.values():
-        node.build = workspace.build
-        node.restart()
-    third = cluster.nodes[3]
-    hidden = os.path.join(third.data_dir, "cluster/groups", RESERVED + ".known")
-    until(lambda: os.path.exists(hidden), "the node has a replica of the catalog", 60, 0.05)
-    for build in (release.BUILD, workspace.build):
-        third.kill()
-        third.build = build
-        start = os.path.getsize(third.log_path)
-        third.start()
-        third.ctl("put", "a", build)
-        check(RESERVED not in third.ctl("group", "ls").text + third.log(start), "it is seen")
-        check("has failed" not in third.log(start), "the replica has failed")
-
-
-@release.only_if(not release.since("0.3.0"))
 def test_a_quota_above_a_mount_point_waits_for_level_raise(workspace: Workspace) -> None:
     node = release.node(workspace, groups="1,5")
     node.ctl("mount", "-p", "app.x", "5")
     node.ctl("quota", "set", "app", "--keys", "2")
     node.ctl("put", "app.x.a", "")
-    for build in (workspace.build, release.BUILD, workspace.build):
-        node.build = build
-        start = os.path.getsize(node.log_path)
-        node.restart()
-        if build == workspace.build:
-            until(lambda at=start: "quotas stop at" in node.log(at), "the log has a warning")
-        node.ctl("put", "app.x.b", "")
-        node.ctl("rm", "app.x.b")
+    node.build = workspace.build
+    node.restart().wait_log("quotas stop at", node.log_start)
+    node.ctl("put", "app.x.b", "")
+    node.ctl("rm", "app.x.b")
     said = node.ctl("quota", "show").err
     check("does not cover the mounted group 5, because its own group, 1," in said, said)
     node.ctl("level", "raise")

@@ -62,4 +62,4 @@ def test_an_encrypted_cluster_with_rules_is_upgraded_under_load_and_a_node_goes_
 
 
 if __name__ == "__main__":
-    release.main(globals(), first="0.2.0")
+    release.main(globals())

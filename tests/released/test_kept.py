@@ -2,21 +2,32 @@
 
 import json
 import os
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import gateway
 import kept
 import kept_level_12
+import kept_outside
 import kept_sharded
 import release
 from contents import GONE, GROUPS, NOT_FOUND, PRODUCED, RENAMES, TOPIC_IDS
 from contents import Contents, check_enforced, digests
-from lib import Node, Workspace, check, check_equal, leave_out, main, run, until
+from lib import Node, Skipped, Workspace, check, check_equal, leave_out, main, run, until
+
+# A restore ends sessions, which the releases before 0.5.0 did not do. These digests have that change too.
+WITH_ENDED_SESSIONS: dict[str, dict[str, str]] = {
+    "0.1.0": {"node 1": "7e33a13f180d9c8f", "saved 1": "87536746e6fabf8c"},
+    "0.2.0": {"node 1": "9bc04b55ae01bad8", "saved 1": "11b6f5fe70638a90"},
+    "0.3.0": {"node 1": "b4ba82ff062524ef", "saved 1": "9d52a0f692662c0a"},
+    "0.4.0": {"node 1": "46adb04531522a01", "saved 1": "6d46a885486cb229"},
+}
 
 
+@release.only_if(release.since("0.5.0") or "DT_KEPT" not in os.environ)
 def test_kept_data_and_backups_are_whole(workspace: Workspace) -> None:
-    told = kept.unpack(workspace)
+    told = kept.unpack(workspace) | WITH_ENDED_SESSIONS.get(release.VERSION, {})
     for source in kept.SOURCES:
         found = digests(workspace, os.path.join(workspace.path, source), workspace.build)
         for group in GROUPS:
@@ -199,6 +210,49 @@ def test_kept_markers_rates_and_a_tar_stream_still_work(workspace: Workspace) ->
     stream = Path(workspace.path, kept_level_12.STREAM).read_bytes()
     run([workspace.program("dtd"), "--restore", "-", "--data-dir", restored.data_dir], stdin=stream)
     _check_level_12(restored.start(), "early")
+
+
+@release.only_if(release.since("0.6.0"))
+def test_kept_numbered_markers_still_protect_their_requests(workspace: Workspace) -> None:
+    kept.unpack(workspace)
+    node = kept_outside.start(workspace)
+    for name in ("early", "late"):
+        check(kept_outside.count(node, name, 7).json()["repeated"], f"{name} is recognized")
+        check_equal(kept_outside.count(node, name, 6).status, 409, "a number that was passed")
+        check_equal(kept_outside.count(node, name, 8).status, 200, "the next number")
+        check_equal(node.ctl("get", name).text, "2", name)
+
+
+@release.only_if(release.since("0.6.0"))
+def test_a_state_machine_resumes_from_its_kept_files(workspace: Workspace) -> None:
+    kept.unpack(workspace)
+    rows, log = kept_outside.run_sql(workspace, "SELECT text FROM notes;")
+    check_equal(rows, ["early", "late"])
+    check("resumes from its own files" in log, log)
+
+
+@release.only_if(release.since("0.6.0"))
+def test_a_kept_attribute_decides_whether_render_shows_old_lines(workspace: Workspace) -> None:
+    kept.unpack(workspace)
+    node = kept_outside.start(workspace)
+    index = node.ctl("put", "public.value", "new", "-o", "json").record()["index"]
+
+    def shows(name: str, old: str, word: str) -> list[bool]:
+        """Whether a dry run without secrets shows the old line, without the file's attribute and with it."""
+        file = Path(workspace.path, kept_outside.FOLDER, name)
+        dry_run = partial(kept_outside.render, node, "public", name, "--dry-run", word=word)
+        without = dry_run().text
+        try:
+            os.setxattr(file, kept_outside.ATTRIBUTE, file.with_suffix(".attribute").read_bytes())
+        except OSError as error:
+            raise Skipped(f"cannot set an extended attribute: {error}") from error
+        return [old in without, old in dry_run().text]
+
+    check_equal(shows("secret", "hunter2", "value"), [True, False], "a file that had a secret")
+    node.ctl("forget", str(index))
+    check_equal(
+        shows("public", "value old", "other"), [False, True], "a file whose past is forgotten"
+    )
 
 
 if __name__ == "__main__":

@@ -109,6 +109,18 @@ PROBES: dict[str, tuple[tuple[str, ...], Callable[[bytes], Iterable[int]]]] = {
         ("level-12/groups/1/snapshots/*.snapshot", "level-12/groups/1/log/*.log"),
         _first_version(rb"(early|late).{0,4}[0-9a-f]{32}"),
     ),
+    "value of a numbered marker": (
+        ("outside/node/groups/1/snapshots/*.snapshot", "outside/node/groups/1/log/*.log"),
+        _first_version(rb"0{19}7 [0-9a-f]{32} d 000 000 00000"),
+    ),
+    "token of a state machine": (
+        ("outside/sqlite/groups/1/machine/data.sqlite",),
+        _matches(rb'(.)\0{7}\x8b\xf7Z\xf4\xf5y\{"'),  # The hash of the machine's name follows.
+    ),
+    "extended attribute": (
+        ("outside/public.attribute", "outside/secret.attribute"),
+        _first_version(rb"^(public [0-9a-f]{16}|secret)$"),
+    ),
     "address book": (("cluster/seeded/addresses",), _matches(rb"^DTADDR\0\0(.)")),
     "times of quiet groups": (("sharded/group_times",), _matches(rb"DTTIMES\0(.)")),
     "message file": (("node/groups/1/topics/*.msg", "saved/*.msg"), lambda data: [_u32(data, 28)]),
@@ -123,7 +135,7 @@ def test_the_kept_data_has_each_format_of_the_release(workspace: Workspace) -> N
     rows = [row for row in rows if release.COMMITS[release.VERSION].startswith(row[2])]
     check(rows, f"the table has formats of {release.VERSION}")
     for name, version, _ in rows:
-        if name.startswith("token"):
+        if name.startswith("token for"):
             check_equal(_token(folder / "cluster"), int(version), name)
             continue
         probes = [probe for start, probe in PROBES.items() if name.startswith(start)]

@@ -1,13 +1,12 @@
-"""Large `%types` keys and secret marks at level 11, and the tools of 0.4.0 at level 12."""
+"""Large `%types` keys and secret marks at level 11, in a group that 0.4.0 has created."""
 
 import json
-import os
 from contextlib import closing
 
 import release
-from contents import digests
+from contents import check_replayed_alike
 from dongting_client import REMOVE, Client
-from lib import check, check_equal, run
+from lib import check, check_equal
 from operation_names import Op
 
 NAMES = [f"{number:036}" for number in range(3000)]
@@ -46,8 +45,7 @@ def test_both_versions_replay_level_11_alike(workspace):
     with closing(Client(node.endpoint)) as client:
         client.call(Op.MOVE, [f"s.flags.{NAMES[-1]}", "s.out"])
     node.kill()
-    found = [digests(workspace, node.data_dir, each) for each in (workspace.build, release.BUILD)]
-    check_equal(*found)
+    check_replayed_alike(workspace, node.data_dir)
 
 
 def test_removals_at_level_11_stop_at_the_quota_and_at_memory_max(workspace):
@@ -93,31 +91,6 @@ def test_splices_move_only_to_level_12(workspace):
     node.ctl("move-subtree", "s.flags", "--to", "5")
     node.ctl("revert", "s", index)
     check_equal(json.loads(node.ctl("get", "s.flags.%types").out), {"boolean": NAMES})
-
-
-def test_the_released_tools_save_and_read_splices(workspace):
-    node = workspace.node()
-    index = _fill(node)
-    _remove(node, NAMES[:40])
-    folder, file = (os.path.join(workspace.path, name) for name in ("backup", "snapshot"))
-    for line in (
-        f"backup save {folder}",
-        f"backup verify {folder}",
-        f"backup restore {folder} s.flags --to copy -y",
-        f"snapshot save {file}",
-        "cluster",
-        "level show",
-    ):
-        release.ctl(node.endpoint, *line.split())
-    node.stop()
-    dtutl = os.path.join(release.BUILD, "storage/dtutl")
-    run([dtutl, "verify", "snapshot", file])
-    run([dtutl, "verify", "all", "--data-dir", node.data_dir])
-    restored = workspace.node("restored", start=False)
-    run([workspace.program("dtd"), "--restore", folder, "--data-dir", restored.data_dir])
-    restored.start()
-    release.ctl(restored.endpoint, "revert", "s", index)
-    check_equal(json.loads(restored.ctl("get", "s.flags.%types").out), {"boolean": NAMES})
 
 
 if __name__ == "__main__":

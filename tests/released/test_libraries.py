@@ -10,12 +10,6 @@ from packages import LIBRARIES, headers_in, install_libraries
 
 STRUCT = r"(?:typedef )?struct\s*(\w*)\s*\{([^}]*)\}\s*(\w*);"
 
-# 0.2.0 put new fields into padding between the old fields of these. That breaks initialisers without field names, and must
-# not happen again.
-FIELDS_INSERTED = {
-    "0.1.0": ["dt_call_options_t", "dt_group_node_t", "dt_result_t", "dt_watch_options_t"]
-}
-
 
 def _include_released() -> str:
     return "".join(
@@ -79,13 +73,12 @@ def _check_declarations() -> list[str]:
             lines.append(
                 f'_Static_assert (offsetof (was_{name}{tag}, {member}) == offsetof ({today}, {member}), "{today}");'
             )
-            if release.since("0.3.0"):
-                types = ", ".join(
-                    f"__typeof__ ((({each} *) 0)->{member})" for each in (f"was_{name}{tag}", today)
-                )
-                lines.append(
-                    f'_Static_assert (__builtin_types_compatible_p ({types}), "{today}.{member}");'
-                )
+            types = ", ".join(
+                f"__typeof__ ((({each} *) 0)->{member})" for each in (f"was_{name}{tag}", today)
+            )
+            lines.append(
+                f'_Static_assert (__builtin_types_compatible_p ({types}), "{today}.{member}");'
+            )
         return f"typedef struct {{{body}}} was_{name}{tag};"
 
     text = re.sub(r"(?:typedef )?enum\s*\{([^}]*)\}\s*\w*;", constants, text)
@@ -100,12 +93,8 @@ def _check_declarations() -> list[str]:
 def test_the_shared_libraries_have_the_same_functions_and_types(workspace: Workspace) -> None:
     """A struct that gets a field in the padding at its end needs an entry in abi-VERSION.suppr."""
     install = install_libraries(workspace)
-    files = [os.path.join(release.HERE, f"abi-{release.VERSION}.suppr")]
-    if not release.since("0.3.0"):
-        files.append(os.path.join(release.HERE, "abi.suppr"))
-    suppressions = [
-        word for path in files if os.path.exists(path) for word in ("--suppressions", path)
-    ]
+    path = os.path.join(release.HERE, f"abi-{release.VERSION}.suppr")
+    suppressions = ["--suppressions", path] if os.path.exists(path) else []
     for name in LIBRARIES:
         library = f"lib/libdongting-{name}.so"
         run(
@@ -155,7 +144,7 @@ def test_structs_have_new_fields_only_at_their_end(workspace: Workspace) -> None
     )
     check_equal(
         changed,
-        FIELDS_INSERTED.get(release.VERSION, []),
+        [],
         "structs that do not begin with their released fields",
     )
 
@@ -196,6 +185,7 @@ def test_programs_can_still_be_compiled(workspace: Workspace) -> None:
             "-std=gnu11",
             "-Wall",
             "-Wextra",
+            "-Wno-unused-parameter",  # as demos/sqlite is built
             "-Werror",
             "-fsyntax-only",
             "-I",

@@ -283,4 +283,4 @@ def test_replicas_of_both_versions_stay_equal(workspace: Workspace) -> None:
 
 
 if __name__ == "__main__":
-    release.main(globals())
+    release.main(globals(), first=release.VERSIONS[0])

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 
 import release
 import debian
@@ -27,16 +26,7 @@ def test_an_upgrade_keeps_data_configuration_and_libraries(workspace: lib.Worksp
     today = {
         _name(package): package for package in debian.packages(workspace, workspace.build, "new")
     }
-    # As apt does it: the new version of each installed package, and what the transitional package depends on.
-    wanted = set(released)
-    if "dongting" in released:
-        wanted |= set(
-            re.findall(
-                r"[\w-]*dongting[\w-]*",
-                lib.run(["dpkg-deb", "--field", today["dongting"], "Depends"]).text,
-            )
-        )
-    for name in set(today) - wanted:
+    for name in set(today) - set(released):  # apt upgrades only what is installed.
         os.remove(today[name])
     workspace.file("program.c", PROGRAM)
     said = debian.on_a_copy_of_this_machine(

@@ -40,4 +40,4 @@ def test_each_version_reads_the_groups_of_the_other(workspace):
 
 
 if __name__ == "__main__":
-    release.main(globals(), first="0.4.0")
+    release.main(globals())

@@ -50,11 +50,8 @@ def test_the_released_dtctl_keeps_its_lock_and_its_place(workspace):
         holder.terminate()
         before, token = token, contenders[0].stdout.readline().split()[-1].decode()
         check(int(token) > int(before), f"token {token} follows {before}")
-    if release.since("0.3.0"):
-        node.ctl("put", "m.k", "followed")
-        check(b"followed" in watch.stdout.readline(), "the watch has followed the subtree")
-    else:
-        check_equal(watch.wait(WAIT_S), 12, "the exit code of a watch that has missed changes")
+    node.ctl("put", "m.k", "followed")
+    check(b"followed" in watch.stdout.readline(), "the watch has followed the subtree")
 
 
 def test_the_released_python_package_keeps_its_lock_its_place_and_its_key(workspace):
@@ -74,7 +71,7 @@ def test_the_released_python_package_keeps_its_lock_its_place_and_its_key(worksp
             node.ctl("move-subtree", "m", "--to", "2")
             node.ctl("put", "m.k", "1")
             change = watch.next(WAIT_S)
-            check_equal(change and change.kind, "put" if release.since("0.3.0") else "missed")
+            check_equal(change and change.kind, "put")
         store.put("m.mine", "2", owned=True)
         node.ctl("put", "m.guarded", "1", "--guard", f"m.l={held.token}")
         check(held.held and not wanted.held, "the lock has not passed on")
@@ -86,4 +83,4 @@ def test_the_released_python_package_keeps_its_lock_its_place_and_its_key(worksp
 
 
 if __name__ == "__main__":
-    release.main(globals(), first="0.2.0")
+    release.main(globals())

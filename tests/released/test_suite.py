@@ -1,4 +1,4 @@
-"""The last release's end-to-end and client tests pass, unchanged, with today's programs and client packages.
+"""The last release's end-to-end and client tests pass with today's programs and client packages, after the upgrade steps.
 
 The release's own CMake files say which tests there are. Only those in the file `exceptions` may fail. Without DT_ALL, a
 sample runs. DT_CTEST adds arguments for ctest, such as "-R e2e_types".
@@ -11,6 +11,7 @@ import shlex
 import shutil
 
 import release
+import upgrade_steps
 from frozen_suite import Exceptions, unexpected_failures
 from lib import ROOT, check_equal, run
 
@@ -36,6 +37,7 @@ def prepare(workspace):
     source, listed = pathlib.Path(workspace.path, "source"), pathlib.Path(workspace.path, "listed")
     os.chmod(workspace.path, 0o755)  # Some tests run programs as another user.
     run(["cp", "-r", release.SOURCE, source])
+    upgrade_steps.take(source, *upgrade_steps.STEPS)
     for part in SHIPPED:
         run(["rm", "-r", source / part])
         run(["cp", "-r", f"{ROOT}/{part}", source / part])
@@ -49,7 +51,7 @@ def prepare(workspace):
     return listed
 
 
-def test_the_released_tests_pass_unchanged(workspace):
+def test_the_released_tests_pass_after_the_upgrade_steps(workspace):
     exceptions = Exceptions(pathlib.Path(release.HERE, "exceptions").read_text(encoding="utf-8"))
     arguments = ["-j", str(3 * os.cpu_count()), "-L", "^e2e$", *LEFT_OUT]
     arguments += [] if release.ALL else ["-R", SAMPLE]
@@ -59,4 +61,4 @@ def test_the_released_tests_pass_unchanged(workspace):
 
 
 if __name__ == "__main__":
-    release.main(globals(), first=release.VERSIONS[-1])
+    release.main(globals())

@@ -12,11 +12,13 @@ import { inspect } from 'node:util';
 const [released, today, endpoint] = process.argv.slice(2);
 const ts = createRequire(`${released}/`)('typescript');
 
-// Calls that 0.2.0 accepted, and then did something else than they asked for.
+// Refusals that are on purpose, and have an upgrade step in the changelog.
 const CORRECTED = [
-  /^\w+\.(putMany|increment|compareAndSet)\(.*\b(ttl: \d|owned: true|sequential: true)/, // A permanent key.
-  /^store\.(command|query|status)\(.*\bLock \{.*\}\)$/, // A lock in place of the options was not a guard.
-  /guard: \[\]/, // The node refused the request.
+  // The release ignored a part of these calls, and warned.
+  /^unknown option|contradict each other|cannot compare|a transaction does not take/,
+  /^option "at" must be 1|cannot keep its ttl/,
+  // A missing value meant "all", or no check.
+  /undefined.* leave .*out|bound of the range is missing|path of a condition is empty/,
 ];
 
 // The compiler gives the types of these values, and running the function gives the values.
@@ -30,7 +32,7 @@ export async function results(store) {
   if (!stat || !replaced || change.done || change.value.type !== 'put' || item.done) throw new Error('no result');
   return {
     put, stat, replaced, change: change.value, item: item.value,
-    range: await store.removeRange('d', {}),
+    range: await store.removeRange('d', { prefix: 'k' }),
     outcome: await store.transaction({}),
     lock: await store.lock('l'),
     holder: (await store.holders('l'))[0],
@@ -174,7 +176,7 @@ for (const [owner, type] of Object.entries(owners)) {
         if (!why) continue;
         const shown = inspect(given, { depth: 4, breakLength: Infinity, compact: true });
         const call = `${owner}.${name}(${shown.slice(2, -2)})`;
-        if (!CORRECTED.some((pattern) => pattern.test(call))) broken.set(why, `${call}: ${why}`);
+        if (!CORRECTED.some((pattern) => pattern.test(why))) broken.set(why, `${call}: ${why}`);
       }
     }
   }

@@ -1,0 +1,125 @@
+"""upgrade_steps - the changelog's upgrade steps, applied to a copy of the last release's tests and demos.
+
+Each step is taken where those start their nodes or call a library. Empty STEPS after a release.
+"""
+
+from pathlib import Path
+
+from lib import check
+
+CREATE_IN_TESTS = """\
+        given = {**self.settings, **settings}
+        dtd = self.workspace.program("dtd", self.build)
+        if "/build/released/" not in os.path.realpath(dtd):
+            has_data = os.path.isdir(self.data_dir) and set(os.listdir(self.data_dir)) - {"lost+found"}
+            is_founder = given.get("members") and given.get("join") != "yes"
+            if is_founder and not has_data and not os.path.exists(self.log_path):
+                run([*self.workspace.node_prefix, dtd, "--create", "--data-dir", self.data_dir])
+            if "cluster_key" in given and not {"insecure", "initial_admin"} & set(given):
+                arguments += ["--insecure", "yes"]
+"""
+CREATE_IN_DEMOS = """\
+    if [[ $* == *--members* && $* != *--join* && ! -e $place/$id && ! -e $place/$id.log &&
+        $(realpath "$dtd") != */build/released/* ]]; then
+        "$build/dtkv/dtd" --create --data-dir "$place/$id" > /dev/null
+    fi
+"""
+# It refuses a directory that has data.
+CREATE_IN_C = "    (void) dt_server_create (&options, error, sizeof error);\n"
+# The bound of dt_range_all, which the released headers lack.
+ALL_IN_C = """\
+static inline dt_range_t *all_if_open (dt_range_t *range)
+{
+    range->from = range->from.bytes ? range->from : (dt_bytes_t){"", 1};
+    return range;
+}
+#define REMOVAL(range) all_if_open ((dt_range_t[]){range})
+"""
+NODE_STARTS = "        self.log_start = os.path.getsize("
+DEMO_STARTS = '    "$dtd" --node-id "$id" --cluster-id 7 '
+
+# By what is today's: (file, released text, text after the step).
+STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
+    # A new cluster needs `dtd --create`, and an encrypted one without access rules `insecure = yes`.
+    "nodes": (
+        ("tests/e2e/lib.py", NODE_STARTS, CREATE_IN_TESTS + NODE_STARTS),
+        ("demos/lib.sh", DEMO_STARTS, CREATE_IN_DEMOS + DEMO_STARTS),
+        (
+            "docs/use/EMBED.md",
+            "    if (dt_server_start (",
+            CREATE_IN_C + "    if (dt_server_start (",
+        ),
+        (
+            "demos/embedded/embedded.c",
+            "    if (dt_server_start (",
+            CREATE_IN_C + "    if (dt_server_start (",
+        ),
+    ),
+    # Removing all keys has its own spelling, and bounds and guards that a program lacks are left out.
+    "libraries": (
+        (
+            "tests/clients/cases/ranges.json",
+            '"range": {"to": ""}, "gives": {"count"',
+            '"range": {"to": "a"}, "gives": {"count"',
+        ),
+        (
+            "tests/clients/runner_calls.c",
+            "dt_client_range_remove (self->client, path, &range,",
+            "dt_client_range_remove (self->client, path, REMOVAL (range),",
+        ),
+        (
+            "tests/clients/runner_txn.c",
+            "range_remove (txn, path, &range,",
+            "range_remove (txn, path, REMOVAL (range),",
+        ),
+        (
+            "tests/clients/runner.h",
+            "#endif",
+            ALL_IN_C + "#endif",
+        ),
+        (
+            "tests/python_client/runner.py",
+            'Range(data(ends.get("from", "")), data(ends.get("to")))',
+            'Range(**{{"from": "start", "to": "stop"}[end]: data(ends[end]) for end in ends})',
+        ),
+        (
+            "tests/python_client/runner.py",
+            "remove_range(data(subject), within(operand))",
+            "remove_range(data(subject), within(operand) if operand else Range.all())",
+        ),
+        (
+            "tests/python_client/runner.py",
+            '  within(call["range"]),\n                    missing_ok',
+            '  within(call["range"]) if call["range"] else Range.all(),\n missing_ok',
+        ),
+        (
+            "tests/python_client/runner.py",
+            "within=within(ends[0]) if ends else None",
+            '**({"within": within(ends[0])} if ends else {})',
+        ),
+        (
+            "dtkv/client/js/test/runner.js",
+            "removeRange(bytes(path), within(range)",
+            "removeRange(bytes(path), Object.keys(range).length ? within(range) : 'all'",
+        ),
+        (
+            "dtkv/client/js/test/runner.js",
+            "removeRange(path, within(range)",
+            "removeRange(path, Object.keys(range).length ? within(range) : 'all'",
+        ),
+        (
+            "dtkv/client/js/test/runner.js",
+            "  topicId: call.topic_id,\n});",
+            "  ...('topic_id' in call && { topicId: call.topic_id }),\n});",
+        ),
+    ),
+}
+
+
+def take(source: str | Path, *parts: str) -> None:
+    """Take the steps for these keys of STEPS in a copy of the released source."""
+    for name, old, new in (step for part in parts for step in STEPS[part]):
+        file = Path(source, name)
+        text = file.read_text("utf-8")
+        check(text.count(old) == 1, f"the released {name} has this once: {old}")
+        file.write_text(text.replace(old, new), "utf-8")
