@@ -168,9 +168,8 @@ def test_an_id_that_two_groups_have_assigned_is_refused(workspace: Workspace) ->
         }
 
     node = workspace.node(groups="1,2")
-    node.ctl("--group", "2", "put", "used", "so it keeps its indexes")
-    node.ctl("mount", "far", "2")
     here, there = open_sessions("1"), open_sessions("2")
+    node.ctl("mount", "far", "2")  # From here on, the groups' indexes differ.
     shared = min(here & there)
     for words in ["--session", shared, "--owned"], ["--attach", shared]:
         check("ambiguous" in node.ctl("put", *words, "far.k", "v", code=4).err, "it says why")
