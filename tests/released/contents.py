@@ -5,6 +5,7 @@ import os
 import re
 import subprocess
 import zlib
+from collections.abc import Sequence
 from typing import Any
 
 import gateway
@@ -455,7 +456,7 @@ def check_enforced(node: lib.Node, name: str) -> None:
         check_equal(ran.code, code, f"may {name} {verb}? {ran.text}{ran.err}")
 
 
-def _restored(workspace: lib.Workspace, source: str, build: str) -> str:
+def _restored(workspace: lib.Workspace, source: str, build: str, groups: Sequence[str]) -> str:
     number = len(os.listdir(workspace.path))
     place = workspace.directory(f"digests-{number}")
     lib.run(
@@ -466,7 +467,7 @@ def _restored(workspace: lib.Workspace, source: str, build: str) -> str:
             "--data-dir",
             place,
             "--groups",
-            ",".join(GROUPS),
+            ",".join(groups),
             "--cluster-id",
             str(1000 + number),
         ]
@@ -474,9 +475,11 @@ def _restored(workspace: lib.Workspace, source: str, build: str) -> str:
     return place
 
 
-def digests(workspace: lib.Workspace, source: str, build: str) -> dict[int, tuple[int, str]]:
+def digests(
+    workspace: lib.Workspace, source: str, build: str, groups: Sequence[str] = GROUPS
+) -> dict[int, tuple[int, str]]:
     """{group: (index, digest)} that a version finds in a stopped node's directory or in backups, the log carried out to its end."""
-    place = _restored(workspace, source, build)
+    place = _restored(workspace, source, build, groups)
     found = lib.run(
         [
             workspace.program("storage/dtutl", build),
@@ -491,12 +494,14 @@ def digests(workspace: lib.Workspace, source: str, build: str) -> dict[int, tupl
     return {record["group"]: (record["index"], record["state_digest"]) for record in found}
 
 
-def check_replayed_alike(workspace: lib.Workspace, source: str) -> list[int]:
+def check_replayed_alike(
+    workspace: lib.Workspace, source: str, groups: Sequence[str] = GROUPS
+) -> list[int]:
     """The release and today's version find the same state in a stopped node's directory. Returns its groups.
 
     A restore ends sessions only since 0.5.0, so today's version restores both results once more."""
     released, today = (
-        digests(workspace, _restored(workspace, source, build), workspace.build)
+        digests(workspace, _restored(workspace, source, build, groups), workspace.build, groups)
         for build in (release.BUILD, workspace.build)
     )
     check_equal(today, released, "digests")

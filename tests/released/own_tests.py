@@ -12,7 +12,9 @@ from lib import Failure, Workspace, check, run
 
 # What has changed on purpose: by today's program, (file, what its test expects, what is right).
 CORRECTED: dict[str, tuple[tuple[str, str, str], ...]] = {
-    "dtctl": (),
+    "dtctl": (
+        ("http_tokens", '"access", "rm", "alice"', '"access", "rm", "alice", "--keep-others"'),
+    ),
     "dtd": (("zmq_api", 'page["next"].split(".")[1]', 'page["next"].split(".")[1].split("@")[0]'),),
 }
 

@@ -45,7 +45,7 @@ def test_both_versions_replay_level_11_alike(workspace):
     with closing(Client(node.endpoint)) as client:
         client.call(Op.MOVE, [f"s.flags.{NAMES[-1]}", "s.out"])
     node.kill()
-    check_replayed_alike(workspace, node.data_dir)
+    check_replayed_alike(workspace, node.data_dir, ["1"])
 
 
 def test_removals_at_level_11_stop_at_the_quota_and_at_memory_max(workspace):

@@ -38,7 +38,7 @@ MORE = {
     "dtctl_publishing": "set_moved|holds_up|repaired|all_partitions",
     "apply": "outside_the_file|refusal|mount_points",
     "versions": "survive|in_the_quota|need_permission|moves_keys_back",
-    "backup_cluster": "other_nodes|crosses_mount|encrypted",
+    "backup_cluster": "encrypted",
     "http_tokens": "every_group",
     "etcd/api": "hash|merges|namespace|own_field",
     "etcd/snapshot": "restores_keys",
@@ -50,6 +50,7 @@ OF_NODES = {
     "zmq_repeats": "stored_forms",
 }
 MORE_OF_NODES = {
+    "backup_cluster": "other_nodes|crosses_mount|encrypted",
     "http_keys": "never_overwrites|else_branch",
     "http_documents": "matches_dtctl|etag",
 }

@@ -23,6 +23,8 @@ SHIPPED = (
     "dtkv/client/js/package.json",
     "dtkv/client/js/package-lock.json",
     "package.json",
+    "scripts/start",
+    "scripts/start-cluster.sh",
     "docs/reference/METRICS.md",  # It must list new metrics. test_surface.py holds the old ones.
 )
 SAMPLE = "^(e2e_(http_keys|types|dtctl_typed|tree_reads)|python_store|demo_kv_transaction)$"

@@ -13,16 +13,21 @@ CREATE_IN_TESTS = """\
         if "/build/released/" not in os.path.realpath(dtd):
             has_data = os.path.isdir(self.data_dir) and set(os.listdir(self.data_dir)) - {"lost+found"}
             is_founder = given.get("members") and given.get("join") != "yes"
-            if is_founder and not has_data and not os.path.exists(self.log_path):
+            if is_founder and not has_data and not hasattr(self, "has_started"):
                 run([*self.workspace.node_prefix, dtd, "--create", "--data-dir", self.data_dir])
             if "cluster_key" in given and not {"insecure", "initial_admin"} & set(given):
                 arguments += ["--insecure", "yes"]
+        self.has_started = True
 """
 CREATE_IN_DEMOS = """\
     if [[ $* == *--members* && $* != *--join* && ! -e $place/$id && ! -e $place/$id.log &&
         $(realpath "$dtd") != */build/released/* ]]; then
-        "$build/dtkv/dtd" --create --data-dir "$place/$id" > /dev/null
+        "$dtd" --create --data-dir "$place/$id" > /dev/null
     fi
+"""
+CREATE_IN_MANUAL = """\
+    for number in (1, 2, 3):
+        page.shell(f"dtd --create --data-dir node{number}")
 """
 # It refuses a directory that has data.
 CREATE_IN_C = "    (void) dt_server_create (&options, error, sizeof error);\n"
@@ -35,6 +40,12 @@ static inline dt_range_t *all_if_open (dt_range_t *range)
 }
 #define REMOVAL(range) all_if_open ((dt_range_t[]){range})
 """
+CREATE_ENGINE = """\
+            lib.run([workspace.program("dtd"), "--create", f"--data-dir={workspace.path}/data{node}"])
+"""
+ENGINES_START = "        self.processes = {}\n        for node in NODES:\n"
+CREATE_IN_OWN_DEMO = 'for id in 1 2 3; do "$dtd" --create --data-dir "$place/$id"; done\n'
+OWN_DEMO_STARTS = "for id in 1 2 3; do node $id; done"
 NODE_STARTS = "        self.log_start = os.path.getsize("
 DEMO_STARTS = '    "$dtd" --node-id "$id" --cluster-id 7 '
 
@@ -44,6 +55,8 @@ STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
     "nodes": (
         ("tests/e2e/lib.py", NODE_STARTS, CREATE_IN_TESTS + NODE_STARTS),
         ("demos/lib.sh", DEMO_STARTS, CREATE_IN_DEMOS + DEMO_STARTS),
+        ("demos/queue/queue.sh", OWN_DEMO_STARTS, CREATE_IN_OWN_DEMO + OWN_DEMO_STARTS),
+        ("demos/sqlite/sqlite.sh", OWN_DEMO_STARTS, CREATE_IN_OWN_DEMO + OWN_DEMO_STARTS),
         (
             "docs/use/EMBED.md",
             "    if (dt_server_start (",
@@ -53,6 +66,26 @@ STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
             "demos/embedded/embedded.c",
             "    if (dt_server_start (",
             CREATE_IN_C + "    if (dt_server_start (",
+        ),
+    ),
+    # The same for the tests that start nodes by themselves. A plain node on a network needs `insecure = yes` too.
+    "other nodes": (
+        ("tests/e2e/test_shards.py", ENGINES_START, ENGINES_START + CREATE_ENGINE),
+        ("tests/e2e/test_encrypt.py", '"log-level = info', '"insecure = yes\\nlog-level = info'),
+        ("tests/e2e/test_manual.py", "9332' {flags}", "9332' --insecure yes {flags}"),
+        ("tests/e2e/test_manual.py", "dtd {own} {QUICK}", "dtd {own} {QUICK} --insecure yes"),
+        (
+            "tests/e2e/test_manual.py",
+            "def cluster(page):\n",
+            "def cluster(page):\n" + CREATE_IN_MANUAL,
+        ),
+    ),
+    # A gateway must be able to read etcd's users.
+    "gateways": (
+        (
+            "tests/e2e/helpers/access.py",
+            "        for grant in grants:\n",
+            '        for grant in (*grants, *["read etcd-auth"] * (name == "gateway")):\n',
         ),
     ),
     # Removing all keys has its own spelling, and bounds and guards that a program lacks are left out.
