@@ -34,6 +34,28 @@ def test_tokens_rise_however_often_a_backup_is_restored(workspace):
         check_equal(seen, sorted(set(seen)))
 
 
+def test_the_index_of_a_write_that_a_restore_has_undone_is_refused(workspace):
+    def put(value):
+        return str(node.ctl("put", "-p", "app.key", value, "-o", "json").record()["index"])
+
+    node = workspace.node()
+    put("first")
+    node.ctl("versions", "app", "--count", "9")
+    kept = put("kept")
+    backup = os.path.join(workspace.path, "backup")
+    node.ctl("backup", "save", backup)
+    undone = put("undone")
+    node.stop()
+    node = restored(workspace, "restored", backup)
+    later = put("later")
+    for command, cause in ((["diff"], "older than"), (["revert"], "a restore has undone")):
+        refused = node.ctl(*command, "app", undone, code=None)
+        check(refused.code != 0 and cause in refused.err, refused.err)
+    for index, value in ((kept, "kept"), (later, "later"), (str(int(later) - 1), "kept")):
+        node.ctl("revert", "app", index)
+        check_equal(node.ctl("get", "app.key").text.strip(), value)
+
+
 def test_tokens_rise_across_mounts_and_unmounts_and_the_history_stays(workspace):
     node = workspace.node(groups="1,2,3")
     index = node.ctl("put", "k", "old", "-o", "json").record()["index"]

@@ -38,6 +38,8 @@ def test_lost_groups_are_revived_and_the_old_majority_is_refused(workspace):
     world.add_group(7, "--voters", "3")
     operator = world.add("operator", "operate")
     session = world.do("session", "open", "--ttl", "10m").text.strip()
+    world.do("mkdir", "old")
+    world.do("versions", "old", "--count", 3)
     world.do("topic", "add", "log")
     world.do("publish", "log", "kept")
     world.ask_locally(3, "topic", "show", "log")
@@ -59,6 +61,7 @@ def test_lost_groups_are_revived_and_the_old_majority_is_refused(workspace):
     world.do("session", "keepalive", session, code=NOT_FOUND)
     check(revived["last_index"] < lost_index, f"the last write is missing: {revived}")
     check(index_of_write(world, "new") > lost_index + LEAP // 2, "the index has leapt")
+    check("has undone" in world.do("revert", "old", lost_index, code=None).err, "it is refused")
     check_equal(world.do("read", "log").lines, ["kept"])
     check("group_revive" in world.run("audit", ".", audit).text, "it is audited")
 

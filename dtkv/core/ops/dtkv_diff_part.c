@@ -66,8 +66,9 @@ typedef struct {
 int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index)
 {
     return dtkv_refuse (why, PROTOCOL_REASON_FOREIGN_INDEX,
-                        "index %" PRIu64 " belongs to another group than this path; use an index "
-                        "from a write at this path",
+                        "index %" PRIu64
+                        " belongs to another group than this path, or to a write that a "
+                        "restore has undone; use an index that dtctl log shows for this path",
                         index);
 }
 

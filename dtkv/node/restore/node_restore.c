@@ -19,6 +19,7 @@
 #include "dtkv/core/modules/quotas/dtkv_exchange.h"
 #include "dtkv/core/modules/topics/dtkv_tap_topic.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
+#include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/machine/dtkv_machine.h"
@@ -185,8 +186,10 @@ static int s_raise_index (restore_t *self)
     dtkv_machine_tell_level (backup->machine, DT_LEVEL_FIRST);
     if (dtkv_machine_is (backup->machine)) {
         dtkv_tree_t *tree = dtkv_store_mover (dtkv_machine_store (backup->machine))->tree;
+        const uint64_t next = backup->index + tree->index_offset;
+        dtkv_versions_skip_lost (tree, next - step, next);
         dtkv_topics_raise_ids (tree->topics, step);
-        dtkv_taps_restart (tree, backup->index + tree->index_offset, false);
+        dtkv_taps_restart (tree, next, false);
         dtkv_store_t *store = dtkv_machine_store (backup->machine);
         dtkv_void_sessions (store, dtkv_store_applied_index (store));
     }

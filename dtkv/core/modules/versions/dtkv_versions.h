@@ -313,6 +313,9 @@ void dtkv_scope_skip (dtkv_versions_t *self, const dtkv_scope_t *scope, uint64_t
                       uint64_t next);
 void dtkv_versions_skip (dtkv_tree_t *tree, msgpack_slice_t path, uint64_t last, uint64_t next);
 
+// The same for all scopes after a restore or a revival. The group must go on at feature level 13.
+void dtkv_versions_skip_lost (dtkv_tree_t *tree, uint64_t last, uint64_t next);
+
 bool dtkv_scope_has_skipped (const dtkv_versions_t *self, const dtkv_scope_t *scope,
                              uint64_t index);
 

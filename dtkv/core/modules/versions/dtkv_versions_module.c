@@ -81,6 +81,13 @@ static void s_skip (dtkv_tree_t *tree, uint64_t last, uint64_t next)
     dtkv_versions_skip (tree, (msgpack_slice_t){0}, last, next);
 }
 
+static void s_revive (dtkv_store_t *store, uint64_t index, uint64_t rise)
+{
+    if (store->tree.has_level_13) {
+        dtkv_versions_skip_lost (&store->tree, index - rise - 1, index);
+    }
+}
+
 static void s_schedule (dtkv_tree_t *tree)
 {
     if (tree->versions) {
@@ -220,7 +227,7 @@ DTKV_MODULE (versions, {
     .end_session = NULL,
     .revoke = NULL,
     .has_grants = NULL,
-    .revive = NULL,
+    .revive = s_revive,
     .format = s_format,
     .begin_save = s_begin_save,
     .save = s_save,

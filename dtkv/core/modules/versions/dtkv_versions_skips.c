@@ -1,4 +1,5 @@
-// dtkv_versions_skips - the ranges of indexes that a scope has skipped, which belong to other groups.
+// dtkv_versions_skips - the ranges of indexes that a scope has skipped, which belong to other groups
+// or to lost writes.
 //
 // The node's list of jumps (dtkv_switches.h) ends with its history, but kept versions last longer.
 
@@ -49,16 +50,27 @@ void dtkv_scope_skip (dtkv_versions_t *self, const dtkv_scope_t *scope, uint64_t
     }
 }
 
-void dtkv_versions_skip (dtkv_tree_t *tree, msgpack_slice_t path, uint64_t last, uint64_t next)
+static void s_skip_all (dtkv_versions_t *self, msgpack_slice_t path, uint64_t last, uint64_t next)
 {
     dtkv_scope_t scope;
-    for (bool has =
-             tree->has_shares && dtkv_scope_first (tree->versions, path.data, path.bytes, &scope);
-         has; has = dtkv_scope_next (tree->versions, path.bytes, &scope)) {
+    for (bool has = dtkv_scope_first (self, path.data, path.bytes, &scope); has;
+         has = dtkv_scope_next (self, path.bytes, &scope)) {
         if (!dtkv_scope_has_stamps (&scope)) {
-            dtkv_scope_skip (tree->versions, &scope, last, next);
+            dtkv_scope_skip (self, &scope, last, next);
         }
     }
+}
+
+void dtkv_versions_skip (dtkv_tree_t *tree, msgpack_slice_t path, uint64_t last, uint64_t next)
+{
+    if (tree->has_shares) {
+        s_skip_all (tree->versions, path, last, next);
+    }
+}
+
+void dtkv_versions_skip_lost (dtkv_tree_t *tree, uint64_t last, uint64_t next)
+{
+    s_skip_all (tree->versions, (msgpack_slice_t){0}, last, next);
 }
 
 // Clients get the state before an entry by subtracting 1, so the index before `next` is not foreign.
