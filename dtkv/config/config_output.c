@@ -7,19 +7,24 @@
 #include "base/dt_error.h"
 #include "dtkv/config/config_private.h"
 
-#define S_ADVICE "write values as {{ NAME | tojson }}, without quotes around the tag"
-
 static bool s_is_json (config_format_t format)
 {
     return format == CONFIG_FORMAT_JSON || format == CONFIG_FORMAT_JSONC;
 }
 
-config_format_t config_output_format (const char *path)
+// The characters that are syntax at any place in a value.
+static const char *s_specials (config_format_t format)
 {
-    const config_format_t format = config_format_of_file (path);
+    return s_is_json (format)                                             ? "\"\\"
+           : format == CONFIG_FORMAT_YAML || format == CONFIG_FORMAT_TOML ? "\"\\'\n"
+                                                                          : "\"\\'\n;#";
+}
+
+static const char *s_advice (config_format_t format)
+{
     return s_is_json (format) || format == CONFIG_FORMAT_YAML || format == CONFIG_FORMAT_TOML
-               ? format
-               : CONFIG_FORMAT_NONE;
+               ? "write values as {{ NAME | tojson }}, without quotes around the tag"
+               : "put quotes around the tag, or escape the value with tojson, @sh or gsub";
 }
 
 bool config_output_is_risky (config_format_t format, const char *text, size_t bytes)
@@ -28,7 +33,7 @@ bool config_output_is_risky (config_format_t format, const char *text, size_t by
     bool is_risky = is_yaml && bytes > 0 && config_is_in (*text, "*&!|>#@%`[{");
     for (size_t i = 0; format != CONFIG_FORMAT_NONE && !is_risky && i < bytes; i++) {
         const bool ends_word = i + 1 == bytes || text[i + 1] == ' ';
-        is_risky = config_is_in (text[i], s_is_json (format) ? "\"\\" : "\"\\'\n") ||
+        is_risky = config_is_in (text[i], s_specials (format)) ||
                    (is_yaml && text[i] == ':' && ends_word) ||
                    (is_yaml && text[i] == '#' && i > 0 && text[i - 1] == ' ');
     }
@@ -87,18 +92,21 @@ static const config_printed_t *s_find_changed (const config_value_t *document,
 int config_output_check (config_format_t format, const char *text, size_t bytes,
                          const config_printed_t *printed, size_t count, config_error_t *error)
 {
-    // Programs accept YAML and TOML that the readers here do not, such as YAML with its own tags.
+    // Programs accept files that the readers here do not, such as YAML with its own tags.
     if (count == 0 && !s_is_json (format)) {
         return 0;
     }
-    const char *name = s_is_json (format) ? "JSON" : format == CONFIG_FORMAT_YAML ? "YAML" : "TOML";
+    const char *name = s_is_json (format)             ? "JSON"
+                       : format == CONFIG_FORMAT_YAML ? "YAML"
+                       : format == CONFIG_FORMAT_TOML ? "TOML"
+                                                      : config_format_name (format);
     config_value_t *document = NULL;
     config_error_t flaw;
     if (config_read (format, NULL, text, bytes, &document, &flaw) != 0) {
         error->line = 0;
         (void) snprintf (error->text, sizeof error->text,
-                         "line %" PRIu32 " of the output is not valid %s; " S_ADVICE, flaw.line,
-                         name);
+                         "line %" PRIu32 " of the output is not valid %s; %s", flaw.line, name,
+                         s_advice (format));
         return DT_ERR_INVALID;
     }
     const config_printed_t *changed = s_find_changed (document, printed, count);
@@ -106,8 +114,8 @@ int config_output_check (config_format_t format, const char *text, size_t bytes,
     if (changed) {
         error->line = changed->line;
         (void) snprintf (error->text, sizeof error->text,
-                         "a reader of %s would not get this value as it is stored; " S_ADVICE,
-                         name);
+                         "a reader of %s would not get this value as it is stored; %s", name,
+                         s_advice (format));
     }
     return changed ? DT_ERR_INVALID : 0;
 }

@@ -15,9 +15,6 @@ typedef struct {
     uint32_t line; // Of the tag.
 } config_printed_t;
 
-// The format that a file's name suggests, if its output can be checked. Otherwise CONFIG_FORMAT_NONE.
-config_format_t config_output_format (const char *path);
-
 // Whether a value has something that this format may take for syntax.
 bool config_output_is_risky (config_format_t format, const char *text, size_t bytes);
 

@@ -433,10 +433,12 @@ class s_context_t : public mustache::basic_context<std::string> {
     void note_printed (const std::string &text) const
     {
         const bool is_block =
-            source.format == CONFIG_FORMAT_YAML || source.format == CONFIG_FORMAT_TOML;
-        const bool is_escaped =
-            tag->expression.find ("json") != NONE || tag->expression.find ("sub") != NONE;
-        if (!is_escaped && !(is_block && (line_start == 0 || line_start == '#')) &&
+            source.format != CONFIG_FORMAT_JSON && source.format != CONFIG_FORMAT_JSONC;
+        const bool is_escaped = tag->expression.find ("json") != NONE ||
+                                tag->expression.find ("sub") != NONE ||
+                                tag->expression.find ("@sh") != NONE;
+        if (!is_escaped &&
+            !(is_block && (line_start == 0 || line_start == '#' || line_start == ';')) &&
             config_output_is_risky (source.format, text.data (), text.size ())) {
             const std::string &kept = texts.emplace_back (text);
             printed.push_back ({kept.data (), kept.size (), tag->line});
@@ -609,9 +611,9 @@ void config_template_destroy (config_template_t **self_p)
 
 void config_template_aim (config_template_t *self, const char *target)
 {
-    self->format = config_output_format (self->file.substr (0, self->file.rfind ('.')).c_str ());
+    self->format = config_format_of_file (self->file.substr (0, self->file.rfind ('.')).c_str ());
     if (self->format == CONFIG_FORMAT_NONE) {
-        self->format = config_output_format (target);
+        self->format = config_format_of_file (target);
     }
 }
 

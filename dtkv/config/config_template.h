@@ -21,7 +21,7 @@ int config_template_new (const char *file, const void *data, size_t bytes,
 void config_template_destroy (config_template_t **self_p);
 
 // Name the file that the output is for. If the template's name without its ending, or else that name,
-// suggests JSON, YAML or TOML, the output must pass config_output_check.
+// suggests a format, the output must pass config_output_check.
 void config_template_aim (config_template_t *self, const char *target);
 
 bool config_template_has_expressions (const config_template_t *self);

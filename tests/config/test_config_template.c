@@ -267,6 +267,9 @@ END_TEST
 
 #define ADVICE          "; write values as {{ NAME | tojson }}, without quotes around the tag"
 #define CHANGED(format) "a reader of " format " would not get this value as it is stored" ADVICE
+#define UNQUOTED(format)                                                                           \
+    "a reader of " format " would not get this value as it is stored; put quotes around the tag, " \
+                          "or escape the value with tojson, @sh or gsub"
 
 static const struct {
     const char *file;
@@ -286,6 +289,17 @@ static const struct {
     {"a.yaml.t", "a: {{hash}}", "a.yaml.t:1: " CHANGED ("YAML")},
     {"a.yaml.t", "a: '{{hash}}'\n{{pair}}\n# {{path}}", "a: 'x #y'\nb: c\n# c:\\temp"},
     {"a.yaml.t", "a: !Ref {{word}}", "a: !Ref on"},
+    {"php.ini.t", "a={{semi}}", "php.ini.t:1: " UNQUOTED ("php")},
+    {"php.ini.t", "a=\"{{semi}}\"\n; {{semi}}", "a=\"a;b\"\n; a;b"},
+    {"a.env.t", "A={{lines}}", "a.env.t:1: " UNQUOTED ("env")},
+    {"a.env.t", "A={{hash}}", "a.env.t:1: " UNQUOTED ("env")},
+    {"a.env.t", "A={{hash | @sh}}\nB={{semi}}", "A='x #y'\nB=a;b"},
+    {"a.properties.t", "a={{lines}}", "a.properties.t:1: " UNQUOTED ("properties")},
+    {"a.properties.t", "a={{path}}", "a.properties.t:1: " UNQUOTED ("properties")},
+    {"a.properties.t", "a={{hash}}\n{{lines}}", "a=x #y\nx\nADMIN=1"},
+    {"a.ini.t", "[s]\na={{lines}}", "a.ini.t:2: " UNQUOTED ("ini")},
+    {"a.service.t", "[Service]\nExecStart=/bin/x {{inject}}",
+     "[Service]\nExecStart=/bin/x x\", \"admin\": \"1"},
     {"a.conf.t", "\"{{path}}", "\"c:\\temp"},
 };
 
@@ -293,7 +307,7 @@ START_TEST (the_output_means_in_its_format_what_was_put_in)
 {
     s_check (OUTPUTS[_i].file,
              "{word: 'on', path: 'c:\\temp', list: '[\"a\"]', inject: 'x\", \"admin\": \"1',"
-             " hash: 'x #y', pair: 'b: c'}",
+             " hash: 'x #y', pair: 'b: c', semi: 'a;b', lines: \"x\\nADMIN=1\"}",
              OUTPUTS[_i].text, OUTPUTS[_i].result);
 }
 END_TEST
