@@ -10,7 +10,7 @@ import msgpack
 from world import World
 
 import dongting
-from dongting import If, Range, do
+from dongting import If, Outcome, Range, do
 from dongting.engine import Engine, Options
 from dongting.listing import Listing
 from dongting.lock import Lock
@@ -67,6 +67,9 @@ class Conditions(unittest.TestCase):
         for first in (If.exists("a"), do.put("a", "1")):
             with self.assertRaisesRegex(TypeError, "put them in a list"):
                 bool(first)
+
+    def test_an_outcome_is_true_only_if_its_conditions_held(self) -> None:
+        self.assertEqual([bool(Outcome(held, [1])) for held in (True, False)], [True, False])
 
     def test_none_is_not_a_condition(self) -> None:
         for call in (

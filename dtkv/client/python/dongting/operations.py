@@ -377,6 +377,9 @@ class Outcome(NamedTuple):
     succeeded: bool
     results: List[Any]
 
+    def __bool__(self) -> bool:
+        return self.succeeded
+
 
 def to_text(name: Text) -> str:
     return name if isinstance(name, str) else bytes(name).decode("utf-8", "surrogateescape")
