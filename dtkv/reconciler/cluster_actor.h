@@ -25,9 +25,9 @@ typedef struct {
     const char *seed;
     const char *zone;
     bool is_embedded;
-    bool has_rejoined;    // The node has lost a disk, and has taken a new id.
-    uint32_t rejoin_step; // See cluster_rejoin.h. 0: as the reconciler, it lets no node rejoin.
-    uint32_t first_group; // The group that holds the root of the tree; 0 if it is not known here.
+    bool has_rejoined;      // The node has lost a disk, and has taken a new id.
+    uint32_t rejoin_step;   // See cluster_rejoin.h. 0: as the reconciler, it lets no node rejoin.
+    uint32_t first_group;   // The group that holds the root of the tree; 0 if it is not known here.
     const uint32_t *groups; // Borrowed until the actor is destroyed: the setting `groups`.
     size_t groups_count;
     // For the simulator, which puts a checker around each state machine: returns the machine that

@@ -5,6 +5,8 @@
 //
 // Each writer is a thread with a connection of its own, and inserts one row at a time.
 
+#if __has_include(<dqlite.h>) // The linters also read this file where it is not built.
+
 #include <arpa/inet.h>
 #include <dqlite.h>
 #include <pthread.h>
@@ -180,3 +182,5 @@ int main (int count, char **words)
     printf ("%ld %.0f\n", (long) s_inserts, rate);
     return 0;
 }
+
+#endif

@@ -154,7 +154,7 @@ def test_founders_that_lost_their_disks_stop_when_they_meet_an_intact_one(
 
 
 def test_encrypted_founders_that_lost_their_disks_stop_too(workspace: Workspace) -> None:
-    guarded = Guarded(workspace, 3)
+    guarded = Guarded(workspace, 3, insecure="yes")  # The second cluster has no rules.
     _found_again(guarded.cluster, guarded.admin)
     _check_that_they_stop(guarded.cluster, guarded.admin)
 

@@ -213,13 +213,14 @@ static int s_check_recorded (const admin_roster_t *self)
         }
     }
     cluster_catalog_deinit (&catalog);
-    const int rc = rivals.bytes == 0
-                       ? 0
-                       : service_complain (work->caller, SERVICE_IN_THE_WAY,
-                                           "other nodes have created a group %u too. Remove the new "
-                                           "one with dtctl group rm %u --on %.*s, and use another id",
-                                           work->group, work->group, (int) rivals.bytes,
-                                           (const char *) rivals.data);
+    const int rc =
+        rivals.bytes == 0
+            ? 0
+            : service_complain (work->caller, SERVICE_IN_THE_WAY,
+                                "other nodes have created a group %u too. Remove the new "
+                                "one with dtctl group rm %u --on %.*s, and use another id",
+                                work->group, work->group, (int) rivals.bytes,
+                                (const char *) rivals.data);
     dt_buffer_deinit (&rivals);
     return rc;
 }
