@@ -200,6 +200,10 @@ int dtctl_take_path (dtctl_t *self, const char *text, bool root_allowed, dt_byte
 // that an unset variable leaves.
 int dtctl_take_scope (dtctl_t *self, const char *text, dt_bytes_t *path);
 
+// Call this with a path that was taken from `text`, if the command may remove the keys below it.
+// `apps.$UNSET` must not mean `apps` there.
+int dtctl_check_target (dtctl_t *self, const char *text, dt_bytes_t path);
+
 // Take a value from where the command line says: --file F, `-` (standard input), or the argument at
 // this place (missing: usage error). buffer holds what was read and is the caller's. Needs
 // dtctl_connect, for the limit.

@@ -65,6 +65,16 @@ int dtctl_take_scope (dtctl_t *self, const char *text, dt_bytes_t *path)
                  : dtctl_usage (self, "the path is empty; for the whole tree, give . as the path");
 }
 
+int dtctl_check_target (dtctl_t *self, const char *text, dt_bytes_t path)
+{
+    if (path.bytes == 0 || path.bytes == strlen (text)) {
+        return 0;
+    }
+    return dtctl_usage (self,
+                        "%s: a name is missing beside the dot; for all of %.*s, leave out the dot",
+                        text, (int) path.bytes, (const char *) path.data);
+}
+
 int dtctl_check_key (dtctl_t *self, const char *where, dt_bytes_t key, bool root_allowed)
 {
     const dt_limits_t *limits = &self->limits;

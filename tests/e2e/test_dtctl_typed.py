@@ -21,7 +21,6 @@ def test_a_directory_is_taken_as_ls_prints_it(workspace: Workspace) -> None:
         ["get", "-l", "newer."],
         ["watch", "-w", "1ms", "newer."],
         ["diff", "newer.", "1"],
-        ["revert", "-n", "newer.", "1"],
         ["rm", "newer."],
         ["export", "app.", workspace.directory("out")],
         ["import", workspace.path + "/out", "--to", "copy."],
@@ -37,6 +36,28 @@ def test_a_directory_is_taken_as_ls_prints_it(workspace: Workspace) -> None:
     )
     for wrong in ("app..", "..app", "a..b", ".."):
         node.ctl("ls", wrong, code=2)
+
+
+def test_an_unset_variable_widens_no_removal_and_drops_no_condition(workspace: Workspace) -> None:
+    node = workspace.node()
+    node.ctl("put", "-p", "apps.shop.k", "1")
+    document, snapshot = workspace.path + "/a.json", workspace.path + "/a.snapshot"
+    with open(document, "w", encoding="utf-8") as file:
+        file.write('{"k": "2"}')
+    node.ctl("snapshot", "save", snapshot)
+    for path in ("apps.", ".apps"):
+        for arguments in (
+            ["rm", "-ry", path],
+            ["rm", "-y", path, "--all"],
+            ["revert", path, "1"],
+            ["apply", document, "--to", path, "--prune"],
+            ["snapshot", "restore", snapshot, "apps.shop", "--to", path],
+        ):
+            check("a name is missing" in node.ctl(*arguments, code=2).err, f"{arguments}")
+    for condition, cause in (("if ", "has no condition"), ("", "is empty")):
+        check(cause in node.ctl("txn", condition, "then rm apps.shop.k", code=2).err, cause)
+    node.ctl("txn", "-", stdin=b"if\n\nthen\nrm apps.shop.k\n", code=2)
+    check_equal(node.ctl("ls", "-R").lines, ["apps.", "apps.shop.", "apps.shop.k"])
 
 
 def test_slashes_are_explained_and_never_rewritten(workspace: Workspace) -> None:

@@ -98,6 +98,7 @@ def test_the_history_has_no_secret(workspace):
     shell = Terminal(workspace, [workspace.program("dtctl"), "-e", node.endpoint, "shell"], env)
     kept = ["put open 1", "secret late", "rm old"]
     for line in ("put --secret new hunter", "put old hunter", "cas --value hunter --remove new", "putt old hunter",
+                 "put --secrt other hunter", "import-etcd root:hunter@here --bogus",
                  "txn 'put old hunter'", "put late hunter", *kept, "exit"):
         shell.wait("dongting> ")
         shell.type(line + "\n")

@@ -511,9 +511,8 @@ static int s_revoke (dtctl_t *self, const access_revoke_t *revoke)
         rc = s_show_changed (self, revoke->name, revoke->is_role);
     }
     if (rc == 0 && left.bytes > 0) {
-        dtctl_complain (
-            "access: the rule is gone, but the rules below still give some or all of its "
-            "access. Revoke them too, or add --keep-others if you mean to keep them:");
+        dtctl_complain ("access: the rules below still give some or all of that access. "
+                        "Revoke them too, or add --keep-others if you mean to keep them:");
         for (dt_bytes_t rest = dt_bytes (left.data, left.bytes), line;
              access_next_line (&rest, &line);) {
             dtctl_complain ("    %.*s", (int) line.bytes, (const char *) line.data);

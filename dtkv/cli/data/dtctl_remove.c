@@ -446,6 +446,7 @@ static int s_take_range (dtctl_t *self, dtctl_range_t *range)
             ? dtctl_usage (self, "--recursive cannot be combined with --prefix, --from, --to or --all")
             : dtctl_connect (self);
     rc = rc ? rc : dtctl_take_scope (self, self->args.arguments[0], &path);
+    rc = rc ? rc : dtctl_check_target (self, self->args.arguments[0], path);
     return rc ? rc : s_remove_range (self, path, &range->range);
 }
 
@@ -487,7 +488,8 @@ static int dtctl_remove (dtctl_t *self)
         return rc;
     }
     if (dtctl_args_has (&self->args, "recursive")) {
-        return s_remove_recursive (self, path);
+        rc = dtctl_check_target (self, self->args.arguments[0], path);
+        return rc ? rc : s_remove_recursive (self, path);
     }
     if (dtctl_args_has (&self->args, "dry-run")) {
         return dtctl_usage (self, "--dry-run needs --recursive");

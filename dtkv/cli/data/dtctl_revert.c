@@ -110,6 +110,7 @@ static int dtctl_revert (dtctl_t *self)
     int rc = dtctl_take_index (self, 1, &options.index);
     rc = rc == 0 ? dtctl_connect (self) : rc;
     rc = rc == 0 ? dtctl_take_scope (self, self->args.arguments[0], &options.path) : rc;
+    rc = rc == 0 ? dtctl_check_target (self, self->args.arguments[0], options.path) : rc;
     if (rc != 0) {
         return rc;
     }

@@ -96,6 +96,9 @@ static bool s_take_section (dtctl_statements_t *self, dtctl_words_t *words,
                 return s_fail_at (
                     words, word, "sections are out of order: write `if` first, then `then`, then `else`");
             }
+            if (self->section == TXN_IF && section > TXN_IF && self->txn.count == 0) {
+                return s_fail_at (words, word, "`if` has no condition; leave it out to do without one");
+            }
             self->section = section;
             self->txn.has_else |= section == TXN_ELSE;
             return true;

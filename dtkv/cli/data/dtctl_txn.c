@@ -63,6 +63,9 @@ static int s_read (dtctl_t *self, dtctl_statements_t *statements)
     if (!file && !(count == 1 && (strcmp (lines[0], "-") == 0 || lines[0][0] == '{'))) {
         int rc = 0;
         for (size_t i = 0; i < count && rc == 0; i++) {
+            if (!*lines[i]) { // An unset variable may have been meant as a condition.
+                return dtctl_usage (self, "txn, line %zu: the argument is empty; leave it out", i + 1);
+            }
             rc = dtctl_statements_line (statements, lines[i], strlen (lines[i]), i + 1, &problem);
         }
         return rc ? s_refuse (self, &problem) : 0;

@@ -176,9 +176,11 @@ static int s_refuse (const s_apply_t *self, int exit_code, const char *why)
 static int s_connect (s_apply_t *self)
 {
     if (!self->apply.caller) {
-        const int rc = dtctl_connect (self->dtctl);
-        self->connect_rc =
-            rc ? rc : dtctl_take_path (self->dtctl, self->target, true, &self->apply.path);
+        int rc = dtctl_connect (self->dtctl);
+        rc = rc ? rc : dtctl_take_path (self->dtctl, self->target, true, &self->apply.path);
+        self->connect_rc = rc || !s_flag (self, "prune")
+                               ? rc
+                               : dtctl_check_target (self->dtctl, self->target, self->apply.path);
         self->caller = dtctl_caller (self->dtctl);
         self->apply.caller = &self->caller.base;
     }

@@ -360,6 +360,7 @@ int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *name, bo
     dtctl_backup_env (&env, action);
     rc = rc ? rc : dtctl_take_scope (ctl, from, &self.restore.from);
     rc = rc ? rc : dtctl_take_scope (ctl, to ? to : from, &self.restore.to);
+    rc = rc ? rc : dtctl_check_target (ctl, to ? to : from, self.restore.to);
     dtctl_catch_signals ();
     rc = rc ? rc : dtctl_backup_open (ctl, name, is_file, &env, &self.restore.reader);
     rc = rc ? rc : backup_reader_require_key (self.restore.reader);

@@ -173,15 +173,14 @@ static bool s_names_secret (document_secrets_t *secrets, const char *word, size_
     return found || (memchr (word, ' ', bytes) && document_secrets_has (secrets, dt_bytes (word, bytes)));
 }
 
-// Whether a line may hold a secret: it has --secret, a URL with a password or a private key, or it writes a
+// Whether a line may hold a secret: it has --secret, an address with a password or a private key, or it writes a
 // key that is marked. A mistyped line counts too, so any of its words may be the key.
 static bool s_may_hold_secret (document_secrets_t *secrets, const char *text)
 {
     static const char *const readers[] = {"get", "ls", "secret", "rm", "log", "diff", "watch",
                                           "mv",  "export", "revert", "versions", "mkdir"};
-    const char *scheme = strstr (text, "://");
-    bool may = strstr (text, "--secret") || strstr (text, "PRIVATE KEY") ||
-               (scheme && strchr (scheme, '@'));
+    const char *colon = strchr (text, ':');
+    bool may = strstr (text, "--sec") || strstr (text, "PRIVATE KEY") || (colon && strchr (colon, '@'));
     dt_buffer_t buffer = {0};
     dtctl_words_t words;
     dtctl_word_t word;
