@@ -178,9 +178,9 @@ static int s_connect (s_apply_t *self)
     if (!self->apply.caller) {
         int rc = dtctl_connect (self->dtctl);
         rc = rc ? rc : dtctl_take_path (self->dtctl, self->target, true, &self->apply.path);
-        self->connect_rc = rc || !s_flag (self, "prune")
-                               ? rc
-                               : dtctl_check_target (self->dtctl, self->target, self->apply.path);
+        const bool removes = self->apply.prune && strcmp (self->dtctl->command->name, "apply") == 0;
+        self->connect_rc =
+            rc || !removes ? rc : dtctl_check_target (self->dtctl, self->target, self->apply.path);
         self->caller = dtctl_caller (self->dtctl);
         self->apply.caller = &self->caller.base;
     }
