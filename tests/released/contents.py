@@ -6,6 +6,7 @@ import re
 import subprocess
 import zlib
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 import gateway
@@ -457,7 +458,7 @@ def check_enforced(node: lib.Node, name: str) -> None:
 
 
 def _restored(workspace: lib.Workspace, source: str, build: str, groups: Sequence[str]) -> str:
-    number = len(os.listdir(workspace.path))
+    number = 1000 + len(os.listdir(workspace.path))
     place = workspace.directory(f"digests-{number}")
     lib.run(
         [
@@ -469,7 +470,7 @@ def _restored(workspace: lib.Workspace, source: str, build: str, groups: Sequenc
             "--groups",
             ",".join(groups),
             "--cluster-id",
-            str(1000 + number),
+            str(number),
         ]
     )
     return place
@@ -496,16 +497,29 @@ def digests(
 
 def check_replayed_alike(
     workspace: lib.Workspace, source: str, groups: Sequence[str] = GROUPS
-) -> list[int]:
-    """The release and today's version find the same state in a stopped node's directory. Returns its groups.
+) -> None:
+    """The release and today's version find the same keys and versions in a stopped node's directory.
 
-    A restore ends sessions only since 0.5.0, so today's version restores both results once more."""
-    released, today = (
-        digests(workspace, _restored(workspace, source, build, groups), workspace.build, groups)
-        for build in (release.BUILD, workspace.build)
-    )
-    check_equal(today, released, "digests")
-    return sorted(today)
+    Their restores change the state in different ways, so digests cannot be compared."""
+    found = []
+    for build in (release.BUILD, workspace.build):
+        name = os.path.basename(_restored(workspace, source, build, groups))
+        node = workspace.node(name, groups=",".join(groups), cluster_id=name.split("-")[1])
+        contents = Contents(node)
+        contents.build = workspace.build
+        told = {}
+        for group in groups:
+            ask = partial(contents.records, "--group", group)
+            told[f"keys of {group}"] = [
+                key for key in ask("ls", "-lRv") if _top(key) not in TOLD_OTHERWISE
+            ]
+            for subtree in ask("versions", "."):
+                path = subtree["path"]["text"]
+                told[f"log of {path} in {group}"] = ask("log", path)
+        found.append(told)
+        node.kill()
+    check_equal(list(found[1]), list(found[0]), "the subtrees with versions")
+    check_same(found[1], found[0], "replayed by today's version")
 
 
 def check_same(told: dict[str, list[Any]], before: dict[str, list[Any]], when: str) -> None:

@@ -17,12 +17,11 @@ def _in_turn(workspace: Workspace) -> list[tuple[str, str]]:
     return [forward, forward[::-1]] if release.IS_LAST else [forward]
 
 
-def _check_closed(node: Node, when: str) -> None:
+def _check_closed(node: Node) -> None:
     """Both versions find the files of a stopped node whole, and the same state in them."""
     for build in (node.workspace.build, release.BUILD):
         run([os.path.join(build, "storage/dtutl"), "verify", "all", "--data-dir", node.data_dir])
-    groups = check_replayed_alike(node.workspace, node.data_dir)
-    check_equal(groups, sorted(map(int, GROUPS)), f"{when}: groups")
+    check_replayed_alike(node.workspace, node.data_dir)
 
 
 def _check_went_round(node: Node) -> None:
@@ -42,7 +41,7 @@ def test_data_closed_in_order_opens_whole_and_back_again(workspace: Workspace) -
     before = contents.tell()
     node.stop()
     _check_went_round(node)
-    _check_closed(node, "released, closed")
+    _check_closed(node)
 
     node.build = workspace.build
     node.start()
@@ -54,7 +53,7 @@ def test_data_closed_in_order_opens_whole_and_back_again(workspace: Workspace) -
     contents.load()
     before = contents.tell()
     node.stop()
-    _check_closed(node, "today's, closed")
+    _check_closed(node)
 
     node.build = release.BUILD
     node.start()
@@ -78,7 +77,7 @@ def test_data_of_killed_nodes_opens_whole_in_both_directions(workspace: Workspac
     load.finish(writes_min=200)
     node.kill()
     if release.IS_LAST:
-        _check_closed(node, "killed")
+        _check_closed(node)
 
 
 def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:

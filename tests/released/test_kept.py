@@ -16,18 +16,41 @@ from contents import GONE, GROUPS, NOT_FOUND, PRODUCED, RENAMES, TOPIC_IDS
 from contents import Contents, check_enforced, digests
 from lib import Node, Skipped, Workspace, check, check_equal, leave_out, main, run, until
 
-# A restore ends sessions, which the releases before 0.5.0 did not do. These digests have that change too.
-WITH_ENDED_SESSIONS: dict[str, dict[str, str]] = {
+# Today's restore ends sessions, and marks the lost indexes in kept versions. These digests differ from the releases' own
+# by that alone. Before you change one, check that the others still match without your change to the restore.
+RESTORED_TODAY: dict[str, dict[str, str]] = {
     "0.1.0": {"node 1": "7e33a13f180d9c8f", "saved 1": "87536746e6fabf8c"},
     "0.2.0": {"node 1": "9bc04b55ae01bad8", "saved 1": "11b6f5fe70638a90"},
-    "0.3.0": {"node 1": "b4ba82ff062524ef", "saved 1": "9d52a0f692662c0a"},
-    "0.4.0": {"node 1": "46adb04531522a01", "saved 1": "6d46a885486cb229"},
+    "0.3.0": {
+        "node 1": "31377ef737cd8f7b",
+        "node 103": "6a086d404356d08b",
+        "saved 1": "ed2b92abfde767fb",
+        "saved 103": "064a848cd984c097",
+    },
+    "0.4.0": {
+        "node 1": "19d808eb9028efa3",
+        "node 103": "8d6d0c971cf60b1e",
+        "saved 1": "16c90aa2107e588c",
+        "saved 103": "16ca7cedb06844b6",
+    },
+    "0.5.0": {
+        "node 1": "a2b866b195cd198f",
+        "node 103": "922cbf4f88a1c02d",
+        "saved 1": "caec1eb9d1bec378",
+        "saved 103": "ccd0ca0604667c4c",
+    },
+    "0.6.0": {
+        "node 1": "5225e1c7cfaed8c0",
+        "node 103": "cc953a6e500d19d5",
+        "saved 1": "1fd0e8916386cbc2",
+        "saved 103": "17818cde7deb4eef",
+    },
 }
 
 
-@release.only_if(release.since("0.5.0") or "DT_KEPT" not in os.environ)
+@release.only_if("DT_KEPT" not in os.environ)
 def test_kept_data_and_backups_are_whole(workspace: Workspace) -> None:
-    told = kept.unpack(workspace) | WITH_ENDED_SESSIONS.get(release.VERSION, {})
+    told = kept.unpack(workspace) | RESTORED_TODAY[release.VERSION]
     for source in kept.SOURCES:
         found = digests(workspace, os.path.join(workspace.path, source), workspace.build)
         for group in GROUPS:

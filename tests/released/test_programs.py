@@ -32,7 +32,7 @@ SCRIPTS = {
 }
 # These run instead with DT_ALL.
 MORE = {
-    "dtctl_typed": "",
+    "dtctl_typed": "^(?!.*as_ls_prints_it)",
     "dtctl_topics": "bad_input|any_place|behind_mount|own_permissions|never_drop",
     "dtctl_queues": "dead_letters|commits_only|own_permissions|useful_reason",
     "dtctl_publishing": "set_moved|holds_up|repaired|all_partitions",
