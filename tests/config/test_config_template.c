@@ -269,7 +269,7 @@ END_TEST
 #define CHANGED(format) "a reader of " format " would not get this value as it is stored" ADVICE
 #define UNQUOTED(format)                                                                           \
     "a reader of " format " would not get this value as it is stored; put quotes around the tag, " \
-                          "or escape the value with tojson, @sh or gsub"
+    "or escape the value with tojson, @sh or gsub"
 
 static const struct {
     const char *file;
