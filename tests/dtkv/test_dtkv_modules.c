@@ -318,6 +318,7 @@ static void s_expect_working (bool is_working)
 static void s_revive (kv_group_t *group)
 {
     uint64_t digests[DTKV_MODULES];
+    dtkv_store_tell_level (group->kv.store, DT_LEVEL_SAFE_DEFAULTS);
     for (int i = 0; i < DTKV_MODULES; i++) {
         digests[i] = s_rows[i]->digest (group->kv.store);
     }
