@@ -145,6 +145,27 @@ def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None
     guarded.ask_locally(1, "team", "add", "shop", key)
 
 
+def test_a_suspended_team_does_not_come_to_nest(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    key = _new_key(guarded, "new")
+    for name, directory in ("usual", "teams.usual"), ("outer", "a.outer"), ("inner", "b.inner"):
+        guarded.admin("team", "add", name, _new_key(guarded, name), "--dir", directory)
+        for permission in "all", "create":
+            guarded.admin("access", "revoke", name, permission, directory)
+    for directory in "teams", "teams.usual", "teams.usual.x":
+        said = guarded.admin("team", "add", "new", key, "--dir", directory, code=4).err
+        check("the team usual" in said, said)
+    for name, own, other in ("outer", "a.outer", "a.outer.x"), ("inner", "b.inner", "b"):
+        guarded.admin("team", "add", "new", key, "--dir", other)
+        guarded.admin("access", "grant", name, "create", own)
+        said = guarded.admin("access", "grant", name, "all", own, code=4).err
+        check("the team new" in said, said)
+        check("all " not in guarded.admin("access", "show", name).text, "nothing is granted")
+    for name, directory in ("usual", "teams.usual"), ("usual", "b.shared"), ("usual", "b"):
+        for permission in "create", "all":
+            guarded.admin("access", "grant", name, permission, directory)
+
+
 def test_changing_an_amount_changes_nothing_else(workspace: Workspace) -> None:
     guarded = Guarded(workspace)
 

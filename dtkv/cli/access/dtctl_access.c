@@ -564,7 +564,10 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     if (adds && !is_role && (rc = s_read (self, dt_text (name), false, NULL, &existed)) != 0) {
         return rc;
     }
-    rc = s_edit (self, name, is_role, make ? S_CREATE : S_GRANT, count > 2 ? line : NULL);
+    if (!make) {
+        rc = access_team_check_grant (DTCTL_CALLER (self), self->group, name, line);
+    }
+    rc = rc ? rc : s_edit (self, name, is_role, make ? S_CREATE : S_GRANT, count > 2 ? line : NULL);
     rc = rc ? rc : s_show_changed (self, name, is_role);
     if (rc == 0 && !existed) {
         dtctl_complain ("note: without a limit on its work, one transaction of %s can hold up a "

@@ -18,6 +18,7 @@ typedef struct {
     service_caller_t *caller;
     dt_buffer_t found;     // The bytes of the team's directory, if none was given.
     bool is_new;           // The team does not have the directory yet.
+    bool is_grant;         // It gets the directory by a grant, not by a setup.
     bool shows;            // The parts are reported as they are, without defaults.
     uint32_t home;         // The group that holds the directory.
     bool writes;           // Otherwise the parts only read.
@@ -140,6 +141,49 @@ static int s_choose_directory (s_setup_t *self)
     return access_rule_end (&rule);
 }
 
+static int s_read_quota (const s_setup_t *self, protocol_quota_t *limits, bool *exists);
+
+static bool s_overlap (dt_bytes_t one, dt_bytes_t other)
+{
+    return client_path_is_within (one, other) || client_path_is_within (other, one);
+}
+
+static int s_has_quota (const s_setup_t *self, dt_bytes_t path, bool *has_quota)
+{
+    access_team_t team = {.directory = path};
+    const s_setup_t there = {.team = &team, .caller = self->caller, .home = self->team->group};
+    return s_read_quota (&there, &(protocol_quota_t){0}, has_quota);
+}
+
+// `path` is the directory of the team `name`. A grant may share that very directory.
+static void s_check_apart (s_setup_t *self, dt_bytes_t name, dt_bytes_t path)
+{
+    const access_team_t *team = self->team;
+    bool is_team = self->rc == 0 && self->is_new && s_overlap (path, team->directory);
+    if (is_team && self->is_grant) {
+        self->rc = s_has_quota (self, team->directory, &is_team);
+        is_team &= path.bytes != team->directory.bytes;
+    }
+    if (!is_team) {
+        return;
+    }
+    const char *remedy = self->is_grant
+                             ? "remove one of the teams, or grant only one of `all` and `create`"
+                             : "choose another with --dir, or share it with dtctl access grant";
+    if (client_path_is_within (path, team->directory)) {
+        self->rc = service_refuse (self->caller, SERVICE_IN_THE_WAY,
+                                   "%s would get %.*s, which is the directory of the team %.*s; %s",
+                                   team->name, (int) path.bytes, (const char *) path.data,
+                                   (int) name.bytes, (const char *) name.data, remedy);
+    } else {
+        self->rc = service_refuse (
+            self->caller, SERVICE_IN_THE_WAY,
+            "the directory is inside %.*s, so the team %.*s could read and change it; %s",
+            (int) path.bytes, (const char *) path.data, (int) name.bytes, (const char *) name.data,
+            remedy);
+    }
+}
+
 static void s_check_other (void *user, dt_bytes_t name, dt_bytes_t text)
 {
     s_setup_t *self = user;
@@ -153,22 +197,19 @@ static void s_check_other (void *user, dt_bytes_t name, dt_bytes_t text)
             service_refuse (self->caller, SERVICE_IN_THE_WAY, "%.*s already has this client key",
                             (int) name.bytes, (const char *) name.data);
     }
-    for (dt_bytes_t rest = text, path;
-         self->rc == 0 && self->is_new && s_next_directory (text, &rest, &path);) {
-        if (client_path_is_within (path, team->directory)) {
-            self->rc = service_refuse (
-                self->caller, SERVICE_IN_THE_WAY,
-                "%s would get %.*s, which is the directory of the team %.*s; choose another with "
-                "--dir, or share it with dtctl access grant",
-                team->name, (int) path.bytes, (const char *) path.data, (int) name.bytes,
-                (const char *) name.data);
-        } else if (client_path_is_within (team->directory, path)) {
-            self->rc = service_refuse (
-                self->caller, SERVICE_IN_THE_WAY,
-                "the directory is inside %.*s, so the team %.*s could read and change it; choose "
-                "another with --dir, or share it with dtctl access grant",
-                (int) path.bytes, (const char *) path.data, (int) name.bytes,
-                (const char *) name.data);
+    bool is_active = false;
+    for (dt_bytes_t rest = text, path; s_next_directory (text, &rest, &path); is_active = true) {
+        s_check_apart (self, name, path);
+    }
+    // A suspended team is known by its quota on teams.NAME, or else at its next grant.
+    char usual[sizeof "teams." + ACCESS_NAME_BYTES];
+    (void) snprintf (usual, sizeof usual, "teams.%.*s", (int) name.bytes, (const char *) name.data);
+    const dt_bytes_t path = dt_text (usual);
+    if (self->rc == 0 && self->is_new && !is_active && s_overlap (path, team->directory)) {
+        bool has_quota;
+        self->rc = s_has_quota (self, path, &has_quota);
+        if (has_quota) {
+            s_check_apart (self, name, path);
         }
     }
 }
@@ -439,6 +480,28 @@ int access_team_add (const access_team_t *team, service_caller_t *caller)
     dt_buffer_deinit (&self.lines);
     dt_buffer_deinit (&self.found);
     return rc;
+}
+
+int access_team_check_grant (service_caller_t *caller, uint32_t group, const char *name,
+                             const char *line)
+{
+    const char *space = strchr (line, ' ');
+    access_team_t team = {
+        .name = name, .directory = dt_text (space ? space + 1 : ""), .group = group};
+    s_setup_t self = {.team = &team, .caller = caller, .is_grant = true};
+    access_rule_t rule = access_rule (caller, DTKV_ACCESS_PATH_WHO, dt_text (name));
+    if ((strncmp (line, "all ", 4) == 0 || strncmp (line, "create ", 7) == 0) &&
+        access_rule_read (&rule) && access_rule_add (&rule, line)) {
+        const dt_bytes_t text = dt_bytes (rule.text.data, rule.text.bytes);
+        for (dt_bytes_t rest = text, path; s_next_directory (text, &rest, &path);) {
+            self.is_new |= path.bytes == team.directory.bytes && s_overlap (path, team.directory);
+        }
+    }
+    if (rule.rc == 0 && self.is_new) {
+        rule.rc = access_each (caller, "access grant", DTKV_ACCESS_PATH_WHO, s_check_other, &self);
+    }
+    const int rc = access_rule_end (&rule);
+    return rc ? rc : self.rc;
 }
 
 // A principal that lacks the permissions of a team is still known as one by a quota on teams.NAME.

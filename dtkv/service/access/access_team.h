@@ -38,6 +38,11 @@ typedef struct access_team {
 // Check everything, and then change what differs.
 int access_team_add (const access_team_t *team, service_caller_t *caller);
 
+// Refuse the grant `line` if it makes the principal a team, with `all` and `create` on a directory that has
+// a quota, inside or around another team. `group` is the caller's, or 0.
+int access_team_check_grant (service_caller_t *caller, uint32_t group, const char *name,
+                             const char *line);
+
 // Report the parts of the team `name`, or of all teams if that is NULL. Nothing is changed.
 int access_team_show (const access_team_t *team, service_caller_t *caller);
 
