@@ -318,7 +318,8 @@ typedef struct {
 
 #define DT_NO_MESSAGE (-1) // From dt_reader_next. It is not a failure.
 
-// Nothing is sent before the first dt_reader_next. `what` may be NULL. Arguments are copied.
+// With DT_FROM_END, this waits for a node, so that no later message is missed. The first dt_reader_next
+// reports a failure. Other starts send nothing before then. `what` may be NULL. Arguments are copied.
 DT_PUBLIC dt_reader_t *dt_reader_open (dt_client_t *client, dt_bytes_t path,
                                        const dt_reader_options_t *what,
                                        const dt_call_options_t *options);

@@ -105,6 +105,22 @@ static dt_reader_t *s_started_reader (bool follow)
     return reader;
 }
 
+START_TEST (a_reader_from_the_end_has_begun_when_it_is_open)
+{
+    s_fill (10, plain);
+    const dt_reader_options_t what = {
+        .read = {.from = DT_FROM_END, .number = (uint64_t) _i, .wait_ms = 1}, .follow = true};
+    dt_reader_t *reader = dt_reader_open (client, topic, &what, NULL);
+    for (uint64_t offset = 10; offset < 13; offset++) {
+        const dt_message_t message = {.value = {&offset, 8}};
+        ck_assert_int_eq (dt_client_publish (client, topic, &message, NULL, NULL, NULL), 0);
+    }
+    const uint64_t count = s_drain (reader, DT_NO_MESSAGE);
+    ck_assert_uint_eq (count + s_drain (reader, DT_NO_MESSAGE), 3 + what.read.number);
+    dt_reader_close (&reader);
+}
+END_TEST
+
 START_TEST (only_a_follower_reads_past_the_end_at_which_it_began)
 {
     dt_reader_t *reader = s_started_reader (_i);
@@ -285,6 +301,7 @@ int main (void)
     tcase_add_checked_fixture (real, s_setup, s_teardown);
     tcase_add_loop_test (real, a_publisher_keeps_order_and_counts_headers_as_items, 0, 2);
     tcase_add_loop_test (real, a_bad_message_stops_a_publisher_after_all_earlier_ones, 0, 3);
+    tcase_add_loop_test (real, a_reader_from_the_end_has_begun_when_it_is_open, 0, 2);
     tcase_add_loop_test (real, only_a_follower_reads_past_the_end_at_which_it_began, 0, 2);
     tcase_add_test (real, a_gap_is_reported_until_it_is_skipped);
     tcase_add_test (real, a_reader_does_not_continue_in_a_new_topic_at_its_path);

@@ -397,6 +397,9 @@ def test_a_watch_has_begun_when_the_call_returns(workspace: lib.Workspace) -> No
             for each in watch, reader:
                 lib.check_equal(each.next(lib.WAIT_S).value, b"%d" % number)
                 each.close()
+        reader = store.read("t", start="last", follow=True)
+        other.publish("t", "later")
+        lib.check_equal([reader.next(lib.WAIT_S).value for _ in range(2)], [b"19", b"later"])
 
 
 def test_a_listing_shows_one_moment(workspace: lib.Workspace) -> None:

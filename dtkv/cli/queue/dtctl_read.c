@@ -237,8 +237,8 @@ static int dtctl_read (dtctl_t *dtctl)
     }
     dt_call_options_t options = dtctl_call_options (dtctl, 0);
     options.timeout_ms = dtctl->timeout_ms;
-    self.reader = dt_reader_open (dtctl->client, self.position.topic, &self.what, &options);
     dtctl_catch_signals ();
+    self.reader = dt_reader_open (dtctl->client, self.position.topic, &self.what, &options);
     rc = s_run (&self);
     dt_reader_close (&self.reader);
     return rc;

@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/request/client_refuse.h"
+#include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_topic_body.h"
 
 struct dt_reader {
@@ -17,11 +18,16 @@ struct dt_reader {
     dt_topic_read_t read; // The next request. Once started, its number is the reader's position.
     bool follows;
     bool has_started;     // A page has arrived.
+    bool is_ahead;        // dt_reader_open has made the request of the first dt_reader_next,
+    int first_code;       // with this result.
     uint64_t stop;        // No message at or after this offset is given.
     uint64_t missed;      // The length of the gap that the last reply reported.
     dt_result_t *result;  // The last reply.
     dt_topic_page_t page; // It points into `result` while it has messages left.
 };
+
+static int s_find_consumer (dt_reader_t *self);
+static int s_fetch (dt_reader_t *self);
 
 dt_reader_t *dt_reader_open (dt_client_t *client, dt_bytes_t path, const dt_reader_options_t *what,
                              const dt_call_options_t *options)
@@ -47,6 +53,13 @@ dt_reader_t *dt_reader_open (dt_client_t *client, dt_bytes_t path, const dt_read
     } else {
         dt_buffer_append (&self->path, path.data, path.bytes);
         dt_buffer_append (&self->consumer, consumer.data, consumer.bytes);
+    }
+    // The end moves, so a later request would skip what is published meanwhile.
+    self->is_ahead =
+        !self->invalid && self->read.from == DT_FROM_END && client_may_wait (client) == 0;
+    if (self->is_ahead) {
+        const int code = consumer.data ? s_find_consumer (self) : DT_SUCCESS;
+        self->first_code = code ? code : s_fetch (self);
     }
     return self;
 }
@@ -134,9 +147,12 @@ int dt_reader_next (dt_reader_t *self, dt_message_t *message)
     if (self->invalid) {
         return client_refuse (DT_INVALID, self->invalid);
     }
-    int code = self->consumer.bytes > 0 ? s_find_consumer (self) : DT_SUCCESS;
-    for (bool has_asked = false; code == DT_SUCCESS && self->page.messages.left == 0;
-         has_asked = true) {
+    bool has_asked = self->is_ahead;
+    self->is_ahead = false;
+    int code = has_asked                  ? self->first_code
+               : self->consumer.bytes > 0 ? s_find_consumer (self)
+                                          : DT_SUCCESS;
+    for (; code == DT_SUCCESS && self->page.messages.left == 0; has_asked = true) {
         const bool is_at_end =
             self->follows ? has_asked : self->has_started && self->read.number >= self->stop;
         code = is_at_end ? DT_NO_MESSAGE : s_fetch (self);

@@ -570,7 +570,8 @@ export class Store extends WithMethods {
     checkOptions('read', options, [...READING, 'timeout', 'encoding', 'signal']);
     const { timeout = this.#timeout, encoding = this.#encoding } = options;
     const reader = new Reader(this.#client, op.text(path), { ...options, timeout, encoding });
-    return this.#starts.add(reader, op.text(path), options.start === 'end');
+    const isFromNow = options.start === 'end' || options.start === 'last';
+    return this.#starts.add(reader, op.text(path), isFromNow);
   }
 
   /** @type {Interface<any>['publisher']} */

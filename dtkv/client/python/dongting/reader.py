@@ -65,7 +65,7 @@ class Reader:
         self._options = options
         self._path = to_path(path)
         self._start = to_start(start)
-        self.is_from_now = start == "end"  # it misses what is published before it begins
+        self.is_from_now = self._start[0] == do.START_END  # the end moves until it begins
         self._consumer = None if consumer is None else to_text(to_consumer(consumer))
         self._follow = to_flag("follow", follow)
         self._offset: Optional[int] = None  # of the next page; None until the start is known
