@@ -596,6 +596,25 @@ def _is_cached(site: Site, text: bytes) -> bool:
     return any(text in file.read_bytes() for file in (site.path / "cache").glob("*"))
 
 
+def test_a_run_that_fails_still_takes_a_new_secret_out_of_the_cache(
+    workspace: lib.Workspace,
+) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    site.run("put", "shop.sql.password", "hunter")
+    site.run("put", "shop.pin", "1234")
+    site.run("secret", "shop.pin")
+    site.write("host", "{{sql.host}}")
+    jobs = [(*RENDER[:-1], f"host:{name}") for name in "12"]
+    for job in jobs:
+        site.run(*job)
+    site.write("host", "{{missing}}")
+    site.run(*jobs[0], code=1)
+    check(_is_cached(site, b"hunter"), "a failure leaves the cache")
+    site.run("secret", "shop.sql.password")
+    site.run(*jobs[0], code=1)
+    check(not _is_cached(site, b"hunter"), "no job has the secret")
+
+
 def test_the_cache_has_a_secret_only_on_request(workspace: lib.Workspace) -> None:
     node = workspace.node()
     site = Site(workspace, node.endpoint)

@@ -56,4 +56,15 @@ static inline bool protocol_index_is_far (uint64_t index, uint64_t present)
     return (index > present ? index - present : present - index) >= PROTOCOL_INDEX_DISTANCE / 2;
 }
 
+// Whether a restore or a revival lies between an index and a group's present one. Nobody knows then
+// whether the write has survived. Half of the leap is left for the lost entries.
+static inline bool protocol_index_may_be_lost (uint64_t index, uint64_t present)
+{
+    return index != 0 && index < present && present - index >= PROTOCOL_INDEX_LEAP / 2;
+}
+
+#define PROTOCOL_INDEX_LOST_TEXT                                                                   \
+    "the index is from before a restore, a revival or raise-index, which may have undone its "     \
+    "write, or belongs to another group; use the index of a later write at this path"
+
 #endif // PROTOCOL_INDEX_H

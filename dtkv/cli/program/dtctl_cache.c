@@ -17,6 +17,7 @@
 #include "dtkv/client/mirror/client_view.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_index.h"
 
 enum { S_HASH_BYTES = 32, S_NAME_BYTES = 32, S_BYTES_MAX = INT32_MAX };
 
@@ -274,6 +275,9 @@ void dtctl_cache_save (dtctl_cache_t *self, const dt_view_t *view, uint64_t clus
 
 static const char *s_check_age (const dtctl_t *ctl, uint64_t index, uint64_t saved_ms)
 {
+    if (protocol_index_may_be_lost (ctl->min_index, index)) {
+        return "a restore or a revival may have undone the write of --min-index";
+    }
     if (index < ctl->min_index) {
         return "it is older than --min-index";
     }
@@ -296,6 +300,50 @@ static dt_view_t *s_decode_entries (msgpack_cursor_t *cursor, uint64_t index)
     dt_view_t *view = valid ? client_view_new (&tree, index, dt_text (""), &status) : NULL;
     client_tree_deinit (&tree);
     return view;
+}
+
+// NULL if the file is unusable.
+static dt_view_t *s_peek (const dtctl_cache_t *self)
+{
+    dt_buffer_t content = {0};
+    msgpack_cursor_t cursor;
+    dt_view_t *view = NULL;
+    if (!s_open (self, &content, 0, &cursor)) {
+        s_bytes (&cursor);
+        msgpack_cursor_uint (&cursor);
+        msgpack_cursor_uint (&cursor);
+        view = s_decode_entries (&cursor, 0);
+    }
+    dt_buffer_deinit (&content);
+    return view;
+}
+
+bool dtctl_cache_purge (dtctl_cache_t *self,
+                        bool (*is_unwanted) (void *user, const dt_view_t *view), void *user)
+{
+    DIR *folder = self->folder ? opendir (self->folder) : NULL;
+    bool found = false;
+    for (const struct dirent *entry; folder && (entry = readdir (folder));) {
+        if (!strstr (entry->d_name, self->identity) && !strstr (entry->d_name, self->job)) {
+            continue;
+        }
+        dtctl_cache_t other = *self;
+        dt_buffer_t file = {0};
+        dt_buffer_printf (&file, "%s/%s%c", self->folder, entry->d_name, 0);
+        other.file = (char *) file.data;
+        memcpy (other.identity, entry->d_name, S_NAME_BYTES);
+        dt_view_t *view = s_peek (&other);
+        if (view && is_unwanted (user, view)) {
+            found = true;
+            unlink (other.file);
+        }
+        dt_view_release (&view);
+        dt_buffer_deinit (&file);
+    }
+    if (folder) {
+        closedir (folder);
+    }
+    return found;
 }
 
 dt_view_t *dtctl_cache_load (const dtctl_cache_t *self, uint64_t cluster_id)

@@ -38,6 +38,10 @@ void dtctl_cache_save (dtctl_cache_t *self, const dt_view_t *view, uint64_t clus
 // Load the view and say so, or return NULL and say why not. `cluster_id` is 0 if no node answers.
 dt_view_t *dtctl_cache_load (const dtctl_cache_t *self, uint64_t cluster_id);
 
+// Remove the files with this IDENTITY or JOB whose view `is_unwanted`, and return whether there was one.
+bool dtctl_cache_purge (dtctl_cache_t *self,
+                        bool (*is_unwanted) (void *user, const dt_view_t *view), void *user);
+
 // Remove the files of all jobs with this IDENTITY.
 void dtctl_cache_forget (dtctl_cache_t *self);
 

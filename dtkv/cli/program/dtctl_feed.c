@@ -17,6 +17,7 @@
 #include "dtkv/client/mirror/client_view.h"
 #include "dtkv/config/config_keys.h"
 #include "dtkv/config/config_secrets.h"
+#include "transport/protocol/protocol_index.h"
 
 #define S_LEFT_OUT "(this secret is not cached)"
 
@@ -165,6 +166,13 @@ static bool s_update (dtctl_feed_t *self)
                                                 .code = DT_TIMEOUT,
                                                 .message = "it has not reached --min-index"};
             dt_view_release (&view);
+        } else if (view && (!self->view || self->is_cached) &&
+                   protocol_index_may_be_lost (self->ctl->min_index, self->status.index)) {
+            self->status = (dt_mirror_status_t){
+                .state = DT_MIRROR_ENDED,
+                .code = DT_COMPACTED,
+                .message = "a restore or a revival may have undone the write of --min-index"};
+            dt_view_release (&view);
         }
         uint64_t now_ms = dtctl_now_ms ();
         self->contact_ms = self->status.state == DT_MIRROR_AWAY ? self->contact_ms : now_ms;
@@ -303,6 +311,45 @@ void dtctl_feed_destroy (dtctl_feed_t **self_p)
     free (self);
 }
 
+static bool s_lacks_mark (const config_value_t *cached, const config_value_t *live)
+{
+    if (!cached || !live || cached->marks & PROTOCOL_MARK_SECRET) {
+        return false;
+    }
+    bool lacks = live->marks & PROTOCOL_MARK_SECRET;
+    for (size_t i = 0; !lacks && i < cached->count; i++) {
+        const config_value_t *child = cached->children[i];
+        lacks = s_lacks_mark (child, config_value_find (live, child->name, child->name_bytes));
+    }
+    return lacks;
+}
+
+// Whether a cached view has a value from before it was marked secret.
+static bool s_predates_mark (void *user, const dt_view_t *view)
+{
+    const dtctl_feed_t *self = user;
+    dtctl_document_t cached = {0};
+    config_value_t *merged = NULL;
+    config_error_t error;
+    const bool predates = dtctl_document_update (&cached, view, &error) != 0 ||
+                          dtctl_layers_merge (&self->layers, cached.root, &merged, &error) != 0 ||
+                          s_lacks_mark (cached.root, self->document.root) ||
+                          s_lacks_mark (merged ? merged : cached.root, self->merged);
+    config_value_destroy (&merged);
+    dtctl_document_deinit (&cached);
+    return predates;
+}
+
+// This does not wait for dtctl_feed_used, because the command may fail each time.
+static void s_purge_cache (dtctl_feed_t *self)
+{
+    if (!self->is_cached && self->document.root &&
+        (self->is_below_secret || config_secrets_count (self->document.root) > 0) &&
+        dtctl_cache_purge (&self->cache, s_predates_mark, self)) {
+        self->is_saved = false;
+    }
+}
+
 const config_value_t *dtctl_feed_document (dtctl_feed_t *self, dtctl_notice_t *notice,
                                            const char *consequence)
 {
@@ -314,6 +361,7 @@ const config_value_t *dtctl_feed_document (dtctl_feed_t *self, dtctl_notice_t *n
     if (dtctl_document_update (&self->document, self->view, &error) != 0 ||
         dtctl_layers_merge (&self->layers, self->document.root, &self->merged, &error) != 0) {
         dtctl_notice (notice, "%s%s", error.text, consequence);
+        s_purge_cache (self);
         return NULL;
     }
     // Asking would delay the round during an outage. A cached state has the mark in itself.
@@ -324,6 +372,7 @@ const config_value_t *dtctl_feed_document (dtctl_feed_t *self, dtctl_notice_t *n
         self->merged = self->merged ? self->merged : config_value_copy (self->document.root);
         self->merged->marks |= PROTOCOL_MARK_SECRET;
     }
+    s_purge_cache (self);
     return self->merged ? self->merged : self->document.root;
 }
 
