@@ -204,6 +204,10 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
                  memcmp (result->message.data, dt_code_text (code), result->message.bytes) != 0);
     bool refused = code == DT_BAD_CHANGE && news; // by a group, or of what is to become one
     refused |= reason == DT_REASON_BEING_MOVED;   // the code's text would name a mount point
+    if (code == DT_COMPACTED && news) { // The code's text and advice would blame the history's size.
+        refused = true;
+        advice = "";
+    }
     dt_buffer_printf (&text, ": %s", refused ? "this cannot be done" : dt_code_text (code));
     if (news) {
         dt_buffer_append (&text, " (", 2);

@@ -150,6 +150,26 @@ static bool s_answers_past (const dtkv_store_t *self, uint16_t *operation, dtkv_
     return *code != 0;
 }
 
+// A larger history would not help with an index from before a leap, or with another group's.
+static void s_explain_compacted (const dtkv_store_t *self, uint16_t operation,
+                                 const dtkv_request_t *request)
+{
+    if (!self->why || self->why->bytes > 0 ||
+        (operation != PROTOCOL_GET_AT && operation != PROTOCOL_RANGE_LIST &&
+         operation != PROTOCOL_DIFF)) {
+        return;
+    }
+    const uint64_t index = request->scan.index;
+    if (protocol_index_may_be_lost (index, self->applied_index)) {
+        (void) dtkv_refuse (self->why, DTKV_COMPACTED, PROTOCOL_INDEX_LOST_TEXT);
+    } else if (index != 0 && index < self->tree.index_offset &&
+               protocol_index_is_far (index, self->applied_index)) {
+        (void) dtkv_refuse (self->why, DTKV_COMPACTED,
+                            "the index belongs to another group than this path, or is older than "
+                            "the retained history");
+    }
+}
+
 // Whether the node puts a list together from several groups. A count of directories has no items at which
 // the pages of the groups could be joined.
 static bool s_can_cross (const dtkv_store_t *self, const dtkv_request_t *list)
@@ -228,6 +248,9 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     code = dtkv_run_read (&view, operation, &request, reply);
     if (operation == PROTOCOL_GET) {
         return code;
+    }
+    if (code == DTKV_COMPACTED) {
+        s_explain_compacted (self, operation, &request);
     }
     if (operation == PROTOCOL_LIST && code == DTKV_MOUNT_POINT && s_can_cross (self, &request)) {
         noting->obstacle = RAFT_OBSTACLE_SPANS;

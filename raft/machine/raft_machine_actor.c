@@ -13,6 +13,7 @@
 #include "raft/machine/raft_machine_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_code.h"
+#include "transport/protocol/protocol_index.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
@@ -464,6 +465,19 @@ static int s_query_timed (raft_machine_host_t *self, const net_requests_t *reque
     return code;
 }
 
+static void s_refuse_lost_index (raft_machine_host_t *self, const net_requests_t *requests,
+                                 uint32_t at, uint64_t index)
+{
+    const net_answer_t answer = {
+        .code = protocol_code (PROTOCOL_REASON_FOREIGN_INDEX)->refines,
+        .reason = PROTOCOL_REASON_FOREIGN_INDEX,
+        .index = index,
+        .text = PROTOCOL_INDEX_LOST_TEXT,
+    };
+    net_replies_add (raft_machine_replies_to (self, requests->net), requests, at, &answer);
+    s_bound_replies (self);
+}
+
 uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *requests,
                             uint32_t from, uint32_t to, int64_t limit_ns)
 {
@@ -481,6 +495,10 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
             s_foresee_queries (self, requests, i, to);
         }
         const net_request_t *request = &requests->items[i];
+        if (__builtin_expect (protocol_index_may_be_lost (request->min_index, index), 0)) {
+            s_refuse_lost_index (self, requests, i, index);
+            continue;
+        }
         dt_buffer_clear (&self->body);
         s_tell_who (self, request);
         int code;

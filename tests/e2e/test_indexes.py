@@ -48,9 +48,19 @@ def test_the_index_of_a_write_that_a_restore_has_undone_is_refused(workspace):
     node.stop()
     node = restored(workspace, "restored", backup)
     later = put("later")
-    for command, cause in ((["diff"], "older than"), (["revert"], "a restore has undone")):
-        refused = node.ctl(*command, "app", undone, code=None)
-        check(refused.code != 0 and cause in refused.err, refused.err)
+    for command in (
+        "diff app @",
+        "revert app @",
+        "get app.key --at @",
+        "watch app --from @",
+        "get app.key --min-index @",
+        "ls app --consistency stale --min-index @",
+        "exec --env app --cache none --min-index @ -- true",
+    ):
+        refused = node.ctl(*command.replace("@", undone).split(), code=None)
+        check(refused.code != 0 and "a restore" in refused.err, f"{command}: {refused.err}")
+        check("history" not in refused.err, f"{command}: {refused.err}")
+    check_equal(node.ctl("get", "app.key", "--min-index", later).text, "later")
     for index, value in ((kept, "kept"), (later, "later"), (str(int(later) - 1), "kept")):
         node.ctl("revert", "app", index)
         check_equal(node.ctl("get", "app.key").text.strip(), value)

@@ -62,6 +62,8 @@ def test_lost_groups_are_revived_and_the_old_majority_is_refused(workspace):
     check(revived["last_index"] < lost_index, f"the last write is missing: {revived}")
     check(index_of_write(world, "new") > lost_index + LEAP // 2, "the index has leapt")
     check("has undone" in world.do("revert", "old", lost_index, code=None).err, "it is refused")
+    said = world.do("get", "new", "--min-index", lost_index, code=1).err
+    check("a revival" in said, said)
     check_equal(world.do("read", "log").lines, ["kept"])
     check("group_revive" in world.run("audit", ".", audit).text, "it is audited")
 

@@ -59,13 +59,13 @@ void net_requests_replace_far_indexes (net_requests_t *self, uint64_t present)
     self->min_index = 0;
     for (net_request_t *item = self->items; item < self->items + self->count; item++) {
         if (item->min_index != 0 && protocol_index_is_far (item->min_index, present)) {
-            item->min_index = 0;
             if (self->read_mode == PROTOCOL_READ_STALE) {
                 self->read_mode = PROTOCOL_READ_LINEARIZABLE;
                 self->age_ms_max = 0;
             }
+        } else if (item->min_index > self->min_index) {
+            self->min_index = item->min_index;
         }
-        self->min_index = item->min_index > self->min_index ? item->min_index : self->min_index;
     }
 }
 

@@ -21,6 +21,7 @@
 #include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/tree/document_diff.h"
+#include "transport/protocol/protocol_index.h"
 
 enum {
     S_LOOK_MS = 200,               // at signals
@@ -271,6 +272,9 @@ static int s_fail_gap (const s_run_t *self, const dt_watch_event_t *event)
                           event->oldest_index);
     } else if (event->code == DT_LAGGED) {
         dt_buffer_printf (&why, "too many transactions across groups overlap to show each of them whole");
+    } else if (protocol_index_may_be_lost (event->index, event->oldest_index)) {
+        dt_buffer_printf (&why, "it is from before a restore, a revival or raise-index, or belongs "
+                                "to another group");
     } else if (event->oldest_index == 0) {
         dt_buffer_printf (&why, "the nodes no longer have all changes since then (see history-bytes-max)");
     } else {
