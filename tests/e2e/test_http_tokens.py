@@ -55,6 +55,17 @@ def test_a_token_works_in_every_group_until_it_is_revoked(workspace: lib.Workspa
     await_status(other, "/v1/keys/app/far/k", 401)
 
 
+def test_revoking_a_key_fails_while_tokens_give_its_access(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    keys = {name: guarded.add(name, "all app") for name in ("alice", "bob")}
+    tokens = {name: new_token(guarded, name)["id"] for name in keys}
+    said = guarded.admin("access", "revoke", "alice", "key", keys["alice"], code=4).err
+    check(tokens["alice"] in said and tokens["bob"] not in said, said)
+    guarded.admin("token", "revoke", "alice", tokens["alice"])
+    guarded.admin("access", "revoke", "alice", "key", keys["alice"])
+    guarded.admin("access", "revoke", "bob", "key", keys["bob"], "--keep-others")
+
+
 def test_a_token_expires_together_with_its_watches(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, console=CONSOLE)
     url = console_url(guarded.cluster.nodes[1])

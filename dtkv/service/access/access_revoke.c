@@ -4,6 +4,8 @@
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/service/access/access_grants.h"
 #include "dtkv/service/access/access_rule.h"
+#include "dtkv/service/access/access_token.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_operation.h"
 
 typedef struct {
@@ -100,6 +102,19 @@ static int s_compare_with_anyone (s_search_t *self, const access_rule_t *rule)
     return access_rule_end (&anyone);
 }
 
+// Whoever had a key of the principal may have made its tokens, or been given them.
+static void s_name_tokens (s_search_t *self, const access_rule_t *rule)
+{
+    const dt_bytes_t text = dt_bytes (rule->text.data, rule->text.bytes);
+    access_record_t token;
+    for (dt_bytes_t rest = text; access_token_next (text, &rest, &token);) {
+        if (token.expires_ms > service_wall_ms ()) {
+            dt_buffer_printf (self->left, "%s: token %s (see dtctl token revoke)\n",
+                              self->revoke->name, token.id);
+        }
+    }
+}
+
 int access_revoke_find_left (const access_revoke_t *revoke, service_caller_t *caller,
                              dt_buffer_t *left)
 {
@@ -116,6 +131,8 @@ int access_revoke_find_left (const access_revoke_t *revoke, service_caller_t *ca
         rule.rc =
             access_each (caller, "access revoke", DTKV_ACCESS_PATH_WHO, s_on_principal, &self);
         rule.rc = rule.rc ? rule.rc : s_compare_with_anyone (&self, &rule);
+        (void) access_rule_remove (&rule, revoke->line);
+        s_name_tokens (&self, &rule);
     } else {
         (void) access_rule_remove (&rule, revoke->line);
         rule.rc = s_compare (&self, dt_text (revoke->line), revoke->name, &rule.text);
