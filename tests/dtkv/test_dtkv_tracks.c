@@ -197,6 +197,22 @@ START_TEST (no_mount_point_comes_at_above_or_below_a_tracked_path)
 }
 END_TEST
 
+START_TEST (no_move_begins_at_above_or_below_a_tracked_path)
+{
+    static const char *const bodies[] = {"['a.b' 2 3 77]", "['a' 2 3 77]", "['a.b.c' 2 3 77]"};
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_SAFE_DEFAULTS);
+    dtkv_store_tell_level (s_twin.store, DT_LEVEL_SAFE_DEFAULTS - 1);
+    for (kv_fixture_t *kv = &s_kv; kv; kv = kv == &s_kv ? &s_twin : NULL) {
+        ck_assert_int_eq (kv_apply_text (kv, PROTOCOL_MKDIR, "['a.b.c' 1]"), DTKV_SUCCESS);
+        ck_assert_int_eq (s_track (kv, "a.b", 0), DTKV_SUCCESS);
+    }
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_SUBTREE_MOVE, bodies[_i]), DTKV_BAD_CHANGE);
+    ck_assert_int_eq (kv_apply_text (&s_twin, PROTOCOL_SUBTREE_MOVE, bodies[_i]), DTKV_SUCCESS);
+    ck_assert_int_eq (s_track (&s_kv, "a.b", 1), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_SUBTREE_MOVE, bodies[_i]), DTKV_SUCCESS);
+}
+END_TEST
+
 START_TEST (a_malformed_encoding_is_refused)
 {
     static const char *const wrong[] = {
@@ -222,6 +238,7 @@ int main (void)
     tcase_add_test (tcase, tracking_is_idempotent_limited_and_can_be_stopped);
     tcase_add_test (tcase, a_group_below_the_level_tells_nothing);
     tcase_add_loop_test (tcase, no_mount_point_comes_at_above_or_below_a_tracked_path, 0, 3);
+    tcase_add_loop_test (tcase, no_move_begins_at_above_or_below_a_tracked_path, 0, 3);
     tcase_add_loop_test (tcase, a_malformed_encoding_is_refused, 0, 4);
     Suite *suite = suite_create ("dtkv_tracks");
     suite_add_tcase (suite, tcase);

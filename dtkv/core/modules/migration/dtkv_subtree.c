@@ -351,7 +351,10 @@ int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
     }
     const dtkv_subtree_groups_t groups = {self->tree->group_id, request->subtree.target,
                                           request->subtree.holder};
-    const int code = dtkv_subtree_may_leave (self->tree, &request->path, &groups, self->why);
+    int code = dtkv_subtree_may_leave (self->tree, &request->path, &groups, self->why);
+    if (code == 0 && self->tree->has_level_13) {
+        code = dtkv_tracks_admit_leaving (self->tree, &request->path, self->why);
+    }
     if (code == 0) {
         dtkv_departure_t *departure =
             s_begin (migration, request->subtree.token, PROTOCOL_SUBTREE_COPYING);
