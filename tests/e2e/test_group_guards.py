@@ -31,6 +31,25 @@ def test_an_erased_secret_is_not_in_the_history_of_its_former_groups(workspace: 
         check(ran.code != 0 and "-secret" not in ran.text, ran.text)
 
 
+def test_an_erased_secret_is_not_in_a_group_that_was_unmounted(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "app", "2")
+    before, index = (
+        str(node.ctl("put", "app.password", value, "-o", "json").record()["index"])
+        for value in ("first-secret", "second-secret")
+    )
+    node.ctl("unmount", "--remove", "app")
+    node.ctl("versions", "app", "--count", "5")
+    node.ctl("put", "app.password", "new")
+    said = node.ctl("diff", "app", before, index, code=1).err
+    check("unmounted" in said and "history" not in said, said)
+    question = ("--group", "2", "diff", "--reveal", ".", before, index)
+    check("-secret" in node.ctl(*question).text, "the former group shows it at first")
+    node.ctl("forget", "--versions", "app.password")
+    ran = node.ctl(*question, code=None)
+    check(ran.code != 0 and "-secret" not in ran.text, ran.text)
+
+
 def test_audit_fails_if_its_files_lack_a_group_of_the_path(workspace: Workspace) -> None:
     path = Path(workspace.path, "audit")
     node = workspace.node(audit_file=str(path))

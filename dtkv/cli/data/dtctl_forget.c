@@ -60,7 +60,7 @@ const dtctl_command_t dtctl_command_forget = {
     "Applies to all nodes of the group that gave out the index. Afterwards, get --at, diff and watch\n"
     "fail if they ask that group for an older state. Current keys and values are not affected.\n"
     "Kept versions stay. To erase a secret, replace it and use --versions with its path. That\n"
-    "erases all earlier values at and below the path, and discards the history up to now.\n"
+    "erases all earlier values at and below the path, and discards the history of all groups.\n"
     "\n"
     "  dtctl forget --versions app.db.password\n"
     "  dtctl forget 123456\n",

@@ -216,9 +216,9 @@ static int s_forget_in_parts (dtctl_t *self, dt_bytes_t path)
     return rc;
 }
 
-// A group that a subtree has left still has its earlier values. It does not say which subtrees those
-// were, so each group forgets all that came before its last move.
-static int s_forget_before_moves (dtctl_t *self)
+// A group that has lost a subtree by a move, a mount or an unmount still has its earlier values. It does
+// not say which subtrees those were, so each group forgets its history.
+static int s_forget_in_all_groups (dtctl_t *self)
 {
     dtctl_caller_t caller = dtctl_caller (self);
     admin_cluster_t view = {0};
@@ -231,10 +231,9 @@ static int s_forget_before_moves (dtctl_t *self)
         const int code = group->is_tree
                              ? admin_subtree_status (self->client, options, &status, &result)
                              : DT_UNKNOWN_OPERATION;
-        if (code == DT_SUCCESS && status.switch_index != 0) {
-            rc = s_forget_in_group (
-                self, &(dt_result_t){.group = group->id, .index = status.switch_index});
-        } else if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION) {
+        if (code == DT_SUCCESS) {
+            rc = s_forget_in_group (self, result);
+        } else if (code != DT_UNKNOWN_OPERATION) {
             rc = dtctl_fail ("forget", dt_bytes (NULL, 0), code, result);
         }
         dt_result_free (&result);
@@ -248,7 +247,7 @@ static int s_forget_history (dtctl_t *self, dt_bytes_t path, const dt_result_t *
 {
     int rc = s_forget_in_group (self, last);
     rc = rc ? rc : s_forget_in_parts (self, path);
-    rc = rc ? rc : s_forget_before_moves (self);
+    rc = rc ? rc : s_forget_in_all_groups (self);
     if (rc != 0) {
         dtctl_complain (
             "forget: the versions are erased, but get --at may still show their values");
