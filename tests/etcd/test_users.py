@@ -416,7 +416,7 @@ def test_a_gateway_that_does_not_know_the_users_permits_nothing(workspace: Works
     gateway = Gateway(workspace, endpoints, "wide", "--key", wide).start()
     blind = Gateway(workspace, endpoints, "blind", "--key", narrow)
     said = lib.run(blind.arguments(), code=1).err
-    check("dtctl access grant PRINCIPAL all etcd-auth" in said, said)
+    check("dtctl access grant narrow all etcd-auth" in said, said)
     strict = Gateway(workspace, endpoints, "strict", "--key", wide, "--auth", "required")
     strict.answers = lambda: fetch(strict.url + "/livez")[0] == 200  # type: ignore
     strict.start()

@@ -1,9 +1,11 @@
 #include "dtkv/etcd/auth/etcd_users_cache.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/etcd/auth/etcd_users_loss.h"
 #include "dtkv/etcd/rpc/etcd_list.h"
 
@@ -22,6 +24,7 @@ typedef struct {
     uint64_t number;
     int64_t sent_ms;
     etcd_users_waiter_t *waiters;
+    bool has_asked_name;
 } s_read_t;
 
 struct etcd_users_cache {
@@ -30,6 +33,7 @@ struct etcd_users_cache {
     tcp_loop_t *loop;
     dt_buffer_t path;  // with a zero byte
     dt_buffer_t clash; // the text of etcd_users_cache_clash, with a zero byte
+    char name[256];    // The gateway's principal, once it has been denied.
     bool is_foreign;   // When `table` was read, the key held another application's data.
     bool requires_auth;
     bool is_refusing; // The log has said that requests are refused.
@@ -121,8 +125,8 @@ static void s_set_state (etcd_users_cache_t *self, etcd_users_state_t state)
     } else if (state == ETCD_USERS_HIDDEN) {
         dt_log_error (self->env, s_part,
                       "requests are refused, because the gateway's client key may not read etcd's "
-                      "users in %s; run: dtctl access grant PRINCIPAL all %s",
-                      path, path);
+                      "users in %s; run: dtctl access grant %s all %s",
+                      path, *self->name ? self->name : "PRINCIPAL", path);
     } else if (state == ETCD_USERS_REVERTED) {
         dt_log_error (
             self->env, s_part,
@@ -306,10 +310,30 @@ static void s_wake (etcd_users_waiter_t **list, const dt_result_t *failure)
     }
 }
 
+static void s_on_read (void *user, const dt_result_t *result);
+
+static void s_on_name (void *user, const dt_result_t *result)
+{
+    s_read_t *read = user;
+    dt_node_t node;
+    if (result->code == DT_SUCCESS && dt_result_node (result, &node)) {
+        (void) snprintf (read->cache->name, sizeof read->cache->name, "%.*s",
+                         (int) node.value.bytes, (const char *) node.value.data);
+    }
+    s_on_read (read, &(dt_result_t){.code = DT_DENIED});
+}
+
 static void s_on_read (void *user, const dt_result_t *result)
 {
     s_read_t *read = user;
     etcd_users_cache_t *self = read->cache;
+    if (self->store && result->code == DT_DENIED && self->state != ETCD_USERS_HIDDEN &&
+        !read->has_asked_name) {
+        read->has_asked_name = true;
+        ETCD_STORE_ASK (self->store, s_on_name, read, dt_client_get_async, dt_text (DTKV_OWN_PATH),
+                        NULL);
+        return;
+    }
     // A read that was sent later and has already ended serves this one's waiters as well.
     bool is_known = read->number < self->taken;
     if (self->store && !is_known && s_take (self, result)) {
@@ -333,7 +357,7 @@ static void s_read (etcd_users_cache_t *self)
 {
     s_read_t *read = dt_malloc (sizeof *read);
     self->sent_ms = s_now_ms (self);
-    *read = (s_read_t){self, ++self->sent, self->sent_ms, NULL};
+    *read = (s_read_t){self, ++self->sent, self->sent_ms, NULL, false};
     s_move (&read->waiters, &self->waiters);
     self->reads++;
     if (self->state != ETCD_USERS_KNOWN || self->index == 0) {
