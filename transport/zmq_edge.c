@@ -1,6 +1,7 @@
 #include "transport/zmq_edge.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -242,6 +243,12 @@ const char *zmq_edge_sender (const transport_message_t *message)
 {
     const char *address = zmq_msg_gets (message->owner, "Peer-Address");
     return address ? address : "";
+}
+
+bool zmq_edge_has_sender_gone (const transport_message_t *message)
+{
+    struct pollfd source = {.fd = zmq_msg_get (message->owner, ZMQ_SRCFD), .events = POLLRDHUP};
+    return poll (&source, 1, 0) > 0;
 }
 
 int zmq_edge_receive_plain (zmq_edge_reader_t *reader, transport_message_t *message,

@@ -56,6 +56,9 @@ int zmq_edge_receive_routed (zmq_edge_reader_t *reader, bool delimiter,
 // The IP address from which such a message came, or "". It lasts as long as the message.
 const char *zmq_edge_sender (const transport_message_t *message);
 
+// Whether the sender of such a message has closed its connection. libzmq notices that only afterwards.
+bool zmq_edge_has_sender_gone (const transport_message_t *message);
+
 // Take the next message of a DEALER: a body alone. message->route is not set. Counts only what is
 // malformed.
 int zmq_edge_receive_plain (zmq_edge_reader_t *reader, transport_message_t *message,

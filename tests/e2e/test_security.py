@@ -19,6 +19,7 @@ import zmq
 
 import lib
 from lib import check, check_equal
+from helpers import zmq_api
 from helpers.commands import ask
 from helpers.keys import key_files
 from helpers.tap import Tap
@@ -202,10 +203,17 @@ def test_an_encrypted_cluster_without_rules_serves_only_its_admin_socket(
         insecure="warn",
         console=f"tcp://{console}",
         metrics=f"tcp://{metrics}",
+        zmq_api=zmq_api.PORT,
     )
     local = [workspace.program("dtctl"), "--endpoint", f"ipc://{node.data_dir}/admin.sock"]
     with open(stranger, "rb") as file:
-        bearer = {"Authorization": b"Bearer " + base64.b64encode(file.read())}
+        token = base64.b64encode(file.read())
+    bearer = {"Authorization": b"Bearer " + token}
+    shown = node.ctl("key", "show", cluster_key, "-o", "json").record()
+    public = bytes.fromhex(shown["public_key"])
+    simple, writer = (
+        zmq_api.Simple(zmq_api.endpoint(node), key=public, token=token.decode()) for _ in range(2)
+    )
 
     def status(url: str) -> int:
         try:
@@ -223,7 +231,11 @@ def test_an_encrypted_cluster_without_rules_serves_only_its_admin_socket(
 
     lib.run([*local, "put", "a", "1"])
     node.wait_log("serves only its admin socket.* access init")
+    simple.send("GET keys/a")
+    writer.send("PUT keys/a", "2")
     check_closed()
+    simple.receive(503)
+    writer.receive(503)
     admin = os.path.join(workspace.path, "admin.key")
     lib.run([*local, "access", "init", admin, "--cluster", cluster_key])
     check_equal(node.ctl("--key", admin, "get", "a").text, "1")

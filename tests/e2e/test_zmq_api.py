@@ -125,6 +125,38 @@ def test_a_wait_ends_with_its_socket_and_with_the_node(workspace):
     check_equal(stayer.receive(503)["error"], "STOPPING")
 
 
+def receive_until(connection, word):
+    received = b""
+    while word not in received:
+        more = connection.recv(4096)
+        check(more, f"the connection stays open until {word}")
+        received += more
+
+
+def test_an_abandoned_write_does_not_run(workspace):
+    node = workspace.node(zmq_api=PORT)
+    address = endpoint(node)
+    host, port = address[len("tcp://") :].split(":")
+    client = Simple(address)
+    greeting = b"\xff" + bytes(8) + b"\x7f\x03\x00" + b"NULL".ljust(52, b"\0")
+    ready = b"\x05READY\x0bSocket-Type\0\0\0\x06DEALER"
+    for number in range(20):  # It is a race with libzmq's thread.
+        get, put = client.encode("GET keys/k"), client.encode("PUT keys/k", str(number))
+        with socket.create_connection((host, int(port)), lib.WAIT_S) as connection:
+            connection.sendall(greeting + bytes([4, len(ready)]) + ready)
+            receive_until(connection, b"READY")
+            connection.sendall(bytes([0, len(get)]) + get)
+            receive_until(connection, b"status")
+            node.pause()
+            connection.sendall(bytes([0, len(put)]) + put)
+            connection.shutdown(socket.SHUT_WR)
+            node.resume()
+            while connection.recv(4096):
+                pass
+        client(201, f"PUT keys/later{number}", "")
+        client(404, "GET keys/k")
+
+
 def test_a_long_poll_gives_each_change_once_or_says_that_it_cannot(workspace):
     node = workspace.node(zmq_api=PORT, console=PORT)
     client, http = Simple(endpoint(node)), Api(node)

@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import signal
-import socket
-import struct
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
+from etcd_frames import deaf_client
 from etcd_lib import Gateway, Server, program
 from etcd_wire import Messages, Wire
 import lib
@@ -16,41 +14,6 @@ from lib import Workspace, check, check_equal, until
 
 MIB = 1024 * 1024
 LINK_MIB = 256  # ETCD_LINK_BYTES_MAX
-DATA, HEADERS, SETTINGS, END_STREAM, END_HEADERS = 0, 1, 4, 1, 4
-
-
-def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
-    return struct.pack(">I", len(payload))[1:] + struct.pack(">BBI", kind, flags, stream) + payload
-
-
-def call(stream: int, path: str, request: Any) -> bytes:
-    """A call of gRPC with a short request. Headers are literals, which needs no table."""
-    pairs = {
-        ":method": "POST",
-        ":scheme": "http",
-        ":path": path,
-        ":authority": "test",
-        "content-type": "application/grpc",
-    }
-    head = b"".join(
-        bytes([0, len(name)]) + name.encode() + bytes([len(value)]) + value.encode()
-        for name, value in pairs.items()
-    )
-    message = request.SerializeToString()
-    return frame(HEADERS, END_HEADERS, stream, head) + frame(
-        DATA, END_STREAM, stream, struct.pack(">BI", 0, len(message)) + message
-    )
-
-
-def deaf_client(gateway: Server, path: str, request: Any, count: int) -> socket.socket:
-    """It has made so many calls, and opens no window for their answers."""
-    connection = socket.create_connection(("127.0.0.1", gateway.port))
-    connection.sendall(
-        b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-        + frame(SETTINGS, 0, 0, b"")
-        + b"".join(call(2 * number + 1, path, request) for number in range(count))
-    )
-    return connection
 
 
 def check_memory(workspace: Workspace, gateway: Server, asked_mib: int) -> None:
@@ -67,7 +30,9 @@ def test_answers_that_nobody_takes(workspace: Workspace) -> None:
     gateway = Gateway(workspace, workspace.node().endpoint).start()
     other = Wire(gateway, messages)
     other.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=b"k", value=b"x" * (MIB // 4)))
-    with deaf_client(gateway, "/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k"), 8000):
+    with deaf_client(
+        gateway, "/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k").SerializeToString(), 8000
+    ):
         until(lambda: gateway.calls("handled", "Range") >= 8000, "all calls have ended", 60, 0.1)
         check_memory(workspace, gateway, 2000)
         check_equal(
@@ -111,7 +76,7 @@ def test_streams_that_nobody_reads(workspace: Workspace) -> None:
     gateway = Gateway(workspace, workspace.node().endpoint).start()
     other = Wire(gateway, messages)
     create = rpc.WatchRequest(create_request=rpc.WatchCreateRequest(key=b"k", start_revision=1))
-    with deaf_client(gateway, "/etcdserverpb.Watch/Watch", create, 1500):
+    with deaf_client(gateway, "/etcdserverpb.Watch/Watch", create.SerializeToString(), 1500):
         until(lambda: gateway.calls("started", "Watch") == 1500, "all streams are open", 60, 0.1)
         heard = other.stream("/etcdserverpb.Watch/Watch")
         heard.send(create)

@@ -11,6 +11,7 @@ import sys
 import urllib.error
 from typing import Any
 
+from etcd_frames import deaf_client
 from etcd_lib import Gateway, need, program
 import lib
 from lib import Workspace, check, check_equal, until
@@ -152,6 +153,23 @@ def test_an_abandoned_write_does_not_run(workspace: Workspace) -> None:
         connection.shutdown(socket.SHUT_WR)
         gateway.process.send_signal(signal.SIGCONT)
         check(connection.recv(12) != b"HTTP/1.1 200", "the write is not acknowledged")
+    check("kvs" not in gateway.call("/v3/kv/range", {"key": "YQ=="}), "the key is missing")
+
+
+def test_an_abandoned_grpc_write_does_not_run(workspace: Workspace) -> None:
+    gateway = Gateway(workspace, workspace.node().endpoint).start()
+
+    def put(key: bytes) -> socket.socket:
+        return deaf_client(gateway, "/etcdserverpb.KV/Put", b"\x0a\x01" + key, 1)  # Field 1.
+
+    gateway.process.send_signal(signal.SIGSTOP)
+    with put(b"a") as abandoned:
+        abandoned.shutdown(socket.SHUT_WR)
+        gateway.process.send_signal(signal.SIGCONT)
+        while abandoned.recv(4096):
+            pass
+    with put(b"b"):
+        until(lambda: "kvs" in gateway.call("/v3/kv/range", {"key": "Yg=="}), "the next one runs")
     check("kvs" not in gateway.call("/v3/kv/range", {"key": "YQ=="}), "the key is missing")
 
 

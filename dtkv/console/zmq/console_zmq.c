@@ -253,6 +253,9 @@ static void s_hand_over (s_exchange_t *self)
     const bool is_long = self->frame.is_nested && self->frame.body.bytes > CONSOLE_BODY_BYTES_MAX;
     self->request.refused = is_long ? 413 : 0;
     self->request.presence = port->presence (port, &self->message.route);
+    if (strcmp (self->request.method, "GET") != 0 && zmq_edge_has_sender_gone (&self->message)) {
+        atomic_store (&self->request.is_abandoned, true);
+    }
     (void) snprintf (self->request.peer, sizeof self->request.peer, "%s",
                      zmq_edge_sender (&self->message));
     s_set_unowned (self, self->message.bytes + HTTP_FREE_BYTES);
