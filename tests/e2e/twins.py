@@ -319,8 +319,7 @@ class Twins:
     def apply(self):
         path = self.chance.choice(("app", self.directory()))
         flags = self.chance.choice(((), ("--prune",)))
-        # A mounted directory that moves to another parent leaves its name in the stored order.
-        text = json.dumps(self.document(path), sort_keys=True).encode()
+        text = json.dumps(self.document(path)).encode()
         self.write(None, "apply", "-", "--format", "json", "--to", path, *flags, stdin=text)
 
     def operation(self):

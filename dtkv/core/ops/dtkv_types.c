@@ -356,8 +356,8 @@ static void s_keep_secrets_below (dtkv_types_t *self, const dtkv_node_t *top,
 void dtkv_types_remove (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *path)
 {
     const uint8_t *name = dtkv_node_name (node);
-    const bool loses_type =
-        !dtkv_node_is_directory (node) && !dt_planted (DT_PLANTED_TYPE_OUTLIVES_KEY);
+    const bool loses_type = !dtkv_node_is_directory (node) && !dtkv_node_is_mount (node) &&
+                            !dt_planted (DT_PLANTED_TYPE_OUTLIVES_KEY);
     s_open_t *open = s_find (self, node->parent, path->data, path->parent_bytes, S_TO_REMOVE);
     if (open && open->unread_parts > 0) {
         protocol_types_append (&open->table, name, node->name_bytes);

@@ -6,6 +6,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_tested.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
+#include "dtkv/core/ops/dtkv_types.h"
 
 enum { HEADER = 0x93 }; // An array of three, where the operations themselves never have an array.
 
@@ -131,6 +132,9 @@ int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dt
     const dtkv_node_t *node = dtkv_tree_find (context->tree, path->data, path->bytes);
     dtkv_directory_t *parent = node ? node->parent : NULL;
     const bool is_mount = node && dtkv_node_is_mount (node);
+    if (is_mount && role == DTKV_PIECE_OUTER && context->tree->has_level_13) {
+        dtkv_types_remove (context->types, node, path);
+    }
     if (is_mount || (flags & PROTOCOL_FLAG_RECURSIVE)) {
         s_remove_mounts (context, path);
     }
