@@ -143,7 +143,9 @@ def audit(store: dongting.Store) -> None:
             expected[name] += change
             steps.append((f"{ACCOUNTS}.{name}".encode(), expected[name]))
     ledger = [(entry.key, int(entry.value or 0)) for entry in store.read(LEDGER)]
-    expect("the change feed has every change of a balance, in order", ledger, steps)
+    # Transfers between different accounts may reach the feed in another order than their receipts.
+    fed, due = (sorted(changes, key=lambda change: change[0] or b"") for changes in (ledger, steps))
+    expect("the change feed has every change of each balance, in order", fed, due)
     found = {node.name: int(node.value or 0) for node in store.list(ACCOUNTS)}
     expect(f"the balances still add up to {total}", sum(found.values()), total)
     expect(f"the balances are {expected}", found, expected)
