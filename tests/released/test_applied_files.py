@@ -24,7 +24,7 @@ def test_applied_files_lack_only_their_order(workspace: Workspace) -> None:
         release.ctl(node.endpoint, *apply)
         drift = node.ctl("diff", path, "--file", file, code=None)
         check(drift.code in (0, 4), drift)
-        if name != "php.ini" or release.since("0.4.0"):  # Earlier releases dropped its quotes.
+        if release.since("0.4.0") or not name.endswith(".ini"):  # 0.3.0 dropped their quoting.
             check_equal([line for line in drift.lines if "(order: " not in line], [], name)
         node.ctl(*apply)
         node.ctl("diff", path, "--file", file)
