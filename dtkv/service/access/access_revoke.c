@@ -83,10 +83,10 @@ static int s_compare (s_search_t *self, dt_bytes_t lost, const char *keeper,
 static void s_on_principal (void *user, dt_bytes_t name, dt_bytes_t text)
 {
     s_search_t *self = user;
-    const dt_bytes_t line = dt_text (self->revoke->line), own = dt_text (self->revoke->name);
-    if (text.bytes > 0 && memmem (text.data, text.bytes, line.data, line.bytes) &&
-        (name.bytes != own.bytes || memcmp (name.data, own.data, own.bytes) != 0)) {
-        s_name_once (self, line, "", name);
+    const char *line = self->revoke->line, *own = self->revoke->name;
+    if (text.bytes > 0 && memmem (text.data, text.bytes, line, strlen (line)) &&
+        (name.bytes != strlen (own) || memcmp (name.data, own, name.bytes) != 0)) {
+        s_name_once (self, dt_text (line), "", name);
     }
 }
 

@@ -167,9 +167,9 @@ static void s_check_apart (s_setup_t *self, dt_bytes_t name, dt_bytes_t path)
     if (!is_team) {
         return;
     }
-    const char *remedy = self->is_grant
-                             ? "remove one of the teams, or grant only one of `all` and `create`"
-                             : "choose another with --dir, or share it with dtctl access grant";
+    const char *remedy =
+        self->is_grant ? "remove one of the teams, or grant only one of `all` and `create`"
+                       : "give dtctl team add another --dir, or share it with dtctl access grant";
     if (client_path_is_within (path, team->directory)) {
         self->rc = service_refuse (self->caller, SERVICE_IN_THE_WAY,
                                    "%s would get %.*s, which is the directory of the team %.*s; %s",
