@@ -196,7 +196,7 @@ static void s_log_wait (s_work_t *self)
         : self->census.lacks_permit
             ? "It does not create the cluster by itself. Mount its volume and restart it, or "
               "restore a backup. For a new, empty cluster, run `dtd --create` once on each initial "
-              "member, with the same settings"
+              "member, with a cluster-id that no cluster has had before"
         : self->census.is_founder
             ? "It creates the cluster once all initial members answer, and no node has data"
             : "It starts once a node of the cluster answers";

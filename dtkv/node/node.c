@@ -59,6 +59,7 @@ struct node {
     data_dir_t *data_dir;         //
     node_groups_t groups;         // which groups it hosts
     uint64_t cluster_id;          // of the data directory
+    bool is_self_made;            // See node_permit_is_waived.
     char api_endpoint[80]; // Where the port of zmq-api listens.
     node_ports_t ports;           // where it listens
     curve_key_t key;              // by which other nodes know it; all zero: connections are plain
@@ -344,6 +345,7 @@ static int s_new_node (node_t *self)
         // A node that joins founds nothing, and its group refuses a wrong directory.
         .on_wrong_directory = self->config->join ? NULL : s_on_wrong_directory,
         .wrong_directory_argument = self,
+        .is_self_made = self->is_self_made,
         .level = dtkv_request_level,
         .new_machine = node_factory_new_machine,
         .lacks_machine = node_factory_lacks_machine,
@@ -384,6 +386,7 @@ static int s_start (node_t *self, const char **why)
         rc = node_permit_check (self->config, self->env);
         *why = rc ? "it has no data, and dtd --create has not prepared it" : NULL;
     }
+    self->is_self_made = node_permit_is_waived (self->config);
     rc = rc ? rc : s_open_data_dir (self);
     if (rc == DT_ERR_FOREIGN && self->vfs && data_dir_is_half_restored (vfs_posix_vfs (self->vfs))) {
         *why = "the restore into its data directory was not finished";
@@ -410,6 +413,10 @@ static int s_start (node_t *self, const char **why)
                               node_shares_accounts (self->shares));
     }
     curve_wipe (&pairs, sizeof pairs);
+    if (rc == 0 && self->is_self_made) {
+        rc = node_wrong_directory_listen (self->config, self->env, self->ports.peers);
+        *why = rc ? "it has no data, but is a member of an existing cluster" : NULL;
+    }
     if (rc != 0) {
         return rc;
     }

@@ -131,20 +131,29 @@ bool node_permit_is_missing (const node_config_t *config)
     return has_others && !config->join && !s_has_permit (config) && !s_has_named_permit (config);
 }
 
+// A directory that cannot be read is reported when it is opened.
+static bool s_is_empty (const node_config_t *config)
+{
+    return access (s_path (config, DATA_DIR_IDENTITY_NAME).text, F_OK) != 0 && errno == ENOENT;
+}
+
+bool node_permit_is_waived (const node_config_t *config)
+{
+    return *config->replicate && !config->join && !config->is_expected && s_is_empty (config) &&
+           !s_has_permit (config) && !s_has_named_permit (config);
+}
+
 int node_permit_check (const node_config_t *config, const dt_env_t *env)
 {
-    // A directory that cannot be read is reported when it is opened.
-    const bool is_empty =
-        access (s_path (config, DATA_DIR_IDENTITY_NAME).text, F_OK) != 0 && errno == ENOENT;
-    if (!is_empty || config->is_expected || !node_permit_is_missing (config)) {
+    if (!s_is_empty (config) || config->is_expected || !node_permit_is_missing (config)) {
         return 0;
     }
     const bool is_copy = access (s_path (config, DATA_DIR_PERMIT_NAME).text, F_OK) == 0;
     dt_log_error (env, "node",
                   "%.150s %s, and a node with other members does not create its cluster by itself. "
                   "If the node has run before, mount its volume or replace the node. For a new, "
-                  "empty cluster, run `dtd --create` once on each initial member, with the same "
-                  "settings (in a program: dt_server_create)",
+                  "empty cluster, run `dtd --create` once on each initial member, with a "
+                  "cluster-id that no cluster has had before (in a program: dt_server_create)",
                   config->data_dir, is_copy ? "is a copy of a prepared directory" : "has no data");
     return DT_ERR_USAGE;
 }

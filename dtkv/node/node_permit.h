@@ -19,6 +19,10 @@ bool node_permit_is_missing (const node_config_t *config);
 // neither data nor the permit that it needs.
 int node_permit_check (const node_config_t *config, const dt_env_t *env);
 
+// Call this after that check. Whether the node has a peer endpoint and is about to create a cluster by
+// itself. That is allowed, but it may be the first node of a cluster that has grown since.
+bool node_permit_is_waived (const node_config_t *config);
+
 // Call this once the node has data. DT_ERR_IO, which is logged, if the permit cannot be deleted.
 int node_permit_use_up (const node_config_t *config, const dt_env_t *env);
 

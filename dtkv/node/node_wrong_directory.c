@@ -4,12 +4,17 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/dt_error.h"
 #include "dtkv/node/node_file.h"
+#include "transport/peer/peer_port_zmq.h"
+#include "transport/peer/peer_protocol.h"
 
 #define MARK_NAME "wrong-directory"
+#define LISTEN_NS INT64_C (1200000000) // Peers redial once a second at least (peer_port_zmq.c).
+#define POLL_NS   10000000
 
 static const char s_part[] = "node"; // in log lines
 
@@ -19,7 +24,9 @@ static void s_log_remedy (const dt_env_t *env)
         env, s_part,
         "if the original data directory is lost, replace this node with one that has a new id "
         "(dtctl member replace). If a majority of the nodes lost their data directories, restore a "
-        "new cluster from an intact node's directory (dtd --restore DIR)");
+        "new cluster from an intact node's directory (dtd --restore DIR). If this node is new, "
+        "empty its data directory, and give it `seed` to join that cluster, or another `replicate` "
+        "endpoint to stay apart");
 }
 
 void node_wrong_directory_mark (const node_config_t *config, const dt_env_t *env,
@@ -41,6 +48,31 @@ void node_wrong_directory_mark (const node_config_t *config, const dt_env_t *env
                       config->data_dir, strerror (errno));
     }
     dt_buffer_deinit (&text);
+}
+
+int node_wrong_directory_listen (const node_config_t *config, const dt_env_t *env,
+                                 peer_port_t *port)
+{
+    for (const int64_t end_ns = env->now_ns (env) + LISTEN_NS;;) {
+        const bool is_late = env->now_ns (env) >= end_ns;
+        transport_message_t message;
+        if (port->receive (port, &message) == 0) {
+            peer_frame_t frame;
+            const bool is_called = peer_frame_read (&frame, message.data, message.bytes) == 0 &&
+                                   peer_header_calls (&frame.header, config->node_id);
+            transport_message_release (&message);
+            if (is_called) {
+                node_wrong_directory_mark (config, env, frame.header.from);
+                return DT_ERR_FOREIGN;
+            }
+        } else {
+            (void) nanosleep (&(struct timespec){.tv_nsec = POLL_NS}, NULL);
+        }
+        if (is_late) {
+            peer_port_zmq_hand_over (port);
+            return 0;
+        }
+    }
 }
 
 int node_wrong_directory_check (const node_config_t *config, const dt_env_t *env)

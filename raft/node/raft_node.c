@@ -79,6 +79,7 @@ static void s_new_network (raft_node_t *self, const raft_node_options_t *options
             .directory_id = options->directory_id,
             .on_wrong_directory = options->on_wrong_directory,
             .argument = options->wrong_directory_argument,
+            .is_self_made = options->is_self_made,
             .book = options->book,
         };
         self->peers = peers_new (options->peers, &wanted);

@@ -144,6 +144,7 @@ typedef struct {
     // See peers_wrong_directory_fn. May be NULL.
     void (*on_wrong_directory) (void *argument, uint32_t witness_id);
     void *wrong_directory_argument;
+    bool is_self_made; // As in peers_options_t.
     raft_calls_service_t cluster; // The service that makes node calls. It needs a catalog.
     raft_node_cluster_view_t cluster_view;
     raft_admission_t admission;

@@ -176,5 +176,46 @@ def test_an_intact_founder_follows_no_leader_that_lost_its_disk(workspace: Works
     check_equal(cluster.ctl("get", "kept", "--consistency", "stale").text, "original")
 
 
+def _grow(workspace: Workspace, **settings: object) -> tuple[Node, Node]:
+    """Two voters, of which the first has created the cluster by itself and then lost its disk."""
+    peers = [f"tcp://127.0.0.1:{port}" for port in lib.free_ports(2)]
+    first = workspace.node("first", replicate=peers[0], **settings)
+    second = workspace.node("second", node_id=2, replicate=peers[1], seed=peers[0])
+    until(lambda: first.ctl("node", "add", "2", "--empty", code=None).code == 0, "node 2 is added")
+    first.ctl("balance", "--replicas", "2")
+    first.ctl("put", "kept", "original")
+    first.stop()
+    shutil.move(first.data_dir, f"{first.data_dir}.unmounted")
+    return first, second
+
+
+def _check_that_it_stops(node: Node) -> None:
+    check_equal(node.process.wait(30), WRONG_DIRECTORY, node.log())
+    check("node 2 reports that the group knows this node by another" in node.log(), node.log())
+    node.process = None
+
+
+def test_a_first_node_without_its_disk_serves_no_second_cluster(workspace: Workspace) -> None:
+    first, second = _grow(workspace)
+    _check_that_it_stops(first.start(wait=False))
+    check("clients at" not in first.log(first.log_start), first.log())
+    second.pause()
+    _check_that_it_stops(first.start(wait=False))
+    second.resume()
+    shutil.rmtree(first.data_dir)
+    shutil.move(f"{first.data_dir}.unmounted", first.data_dir)
+    check_equal(first.start().ctl("get", "kept").text, "original")
+
+
+def test_a_first_node_without_its_disk_stops_when_a_peer_returns(workspace: Workspace) -> None:
+    first, second = _grow(workspace, cluster_id=7)
+    for cluster_id in 7, 8:
+        second.stop()
+        first.start(cluster_id=cluster_id)
+        second.start(wait=False)
+        _check_that_it_stops(first)
+        shutil.rmtree(first.data_dir)
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -44,6 +44,7 @@ struct peers {
     peers_counters_t counters; //
     peers_wrong_directory_fn *on_wrong_directory; // NULL once it has been called
     void *argument;                               // of on_wrong_directory
+    bool is_self_made;                            // False once it is known to have other members.
     atomic_uint frames[FRAME_COUNTERS];           // see peers_frames_from
 };
 
@@ -270,15 +271,42 @@ static void s_hear (peers_t *self, peer_link_t *peer, const peer_frame_t *frame,
     }
 }
 
+static bool s_is_new_and_alone (peers_t *self)
+{
+    for (size_t i = 0; self->is_self_made && i < self->table.peers_count; i++) {
+        self->is_self_made = self->table.peers[i]->memberships == 0;
+    }
+    return self->is_self_made;
+}
+
+static void s_report_directory (peers_t *self, uint32_t witness_id)
+{
+    if (self->on_wrong_directory) {
+        self->on_wrong_directory (self->argument, witness_id);
+        self->on_wrong_directory = NULL;
+    }
+}
+
+// A node of another cluster that has recorded a directory for this node's id knows it from before. One
+// that has none may merely have a wrong address, which must not stop a node that serves.
+static void s_check_former_peer (peers_t *self, peer_frame_t frame)
+{
+    for (peer_part_t part; peer_frame_next (&frame, &part) == 1;) {
+        if (part.group == 0 && part.kind == PEER_LINK_DIRECTORIES &&
+            peer_directories_read (&part).receiver != 0) {
+            s_report_directory (self, frame.header.from);
+        }
+    }
+}
+
 // The witness's incarnation need not be proven: with encryption it cannot be, because the witness
 // refuses this node's new key. Only a member is believed, so a removed node cannot stop this one.
 // If a group here has recorded the witness, both share a history and the witness merely lags.
 static void s_check_directory (peers_t *self, const peer_link_t *witness, uint64_t recorded)
 {
-    if (recorded != 0 && recorded != self->links.directory_id && witness->memberships > 0 &&
-        witness->directory_id == 0 && self->on_wrong_directory) {
-        self->on_wrong_directory (self->argument, witness->node_id);
-        self->on_wrong_directory = NULL;
+    if (recorded != 0 && recorded != self->links.directory_id && witness->directory_id == 0 &&
+        (witness->memberships > 0 || s_is_new_and_alone (self))) {
+        s_report_directory (self, witness->node_id);
     }
 }
 
@@ -461,6 +489,10 @@ static void s_on_frame (peers_t *self, transport_message_t *message, int64_t now
         dt_blob_unref (&blob);
         return;
     }
+    if (rc == 0 && frame.header.cluster_id != self->links.cluster_id &&
+        peer_header_calls (&frame.header, self->links.node_id) && s_is_new_and_alone (self)) {
+        s_check_former_peer (self, frame);
+    }
     if (peer_refuse_foreign (&self->refuser, &self->links, &message->route, &frame, rc, now_ns)) {
         self->counters.foreign += rc != DT_ERR_MALFORMED;
     } else {
@@ -639,6 +671,7 @@ peers_t *peers_new (actor_host_t *host, const peers_options_t *options)
     self->host = host;
     self->port = options->port;
     self->on_wrong_directory = options->on_wrong_directory;
+    self->is_self_made = options->is_self_made;
     self->argument = options->argument;
     uint32_t dead_after_ms =
         options->dead_after_ms ? options->dead_after_ms : DEAD_AFTER_MS_DEFAULT;

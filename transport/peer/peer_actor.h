@@ -43,6 +43,9 @@ typedef struct {
     uint64_t directory_id;    // of this node's data directory; 0: it is not told
     peers_wrong_directory_fn *on_wrong_directory; // may be NULL
     void *argument;                               // of on_wrong_directory
+    // The node has just created its cluster, alone and unasked. Until it has other members, any node
+    // that knows it from before is a witness for on_wrong_directory.
+    bool is_self_made;
     peer_book_t *book; // Borrowed. NULL if the node neither makes nor takes announcements.
 } peers_options_t;
 

@@ -86,6 +86,11 @@ static inline s_port_t *s_self (peer_port_t *base)
     return self;
 }
 
+void peer_port_zmq_hand_over (peer_port_t *base)
+{
+    s_self (base)->owner = NULL;
+}
+
 static s_link_t *s_find (s_port_t *self, uint32_t node_id)
 {
     for (int i = 0; i < self->links_count; i++) {

@@ -57,4 +57,7 @@ int peer_port_zmq_new (peer_port_t **self_p, void *zmq_context, const dt_env_t *
 // The endpoint bound to, wildcards resolved; the port's own string.
 const char *peer_port_zmq_endpoint (const peer_port_t *self);
 
+// Let a thread that this one starts afterwards use the port in its place.
+void peer_port_zmq_hand_over (peer_port_t *self);
+
 #endif // PEER_PORT_ZMQ_H

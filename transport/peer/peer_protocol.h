@@ -70,6 +70,12 @@ typedef struct {
     uint64_t epoch;   // of the link it was sent on; grows within a boot
 } peer_header_t;
 
+// Whether a node of some cluster has sent this to a node with that id. A node that asks a seed has none.
+static inline bool peer_header_calls (const peer_header_t *self, uint32_t node_id)
+{
+    return self->cluster_id != 0 && self->to == node_id && self->from != node_id;
+}
+
 // One message of a frame.
 typedef struct {
     uint32_t group;      // 0: of the link itself

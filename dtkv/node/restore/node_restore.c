@@ -557,7 +557,7 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
         s_keep_time (self);
         s_note_rules_group (self, index);
         dt_log_info (self->env, s_part,
-                     "group %" PRIu32 " is as it was at entry %" PRIu64
+                     "group %" PRIu32 " is as it was at log position %" PRIu64
                      " of the backup; in the restored log, that entry is at position %" PRIu64,
                      backup->group_id, index, backup->index);
     }
