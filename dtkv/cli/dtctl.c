@@ -165,7 +165,7 @@ dt_call_options_t dtctl_write_options (dtctl_t *self, uint32_t flags)
 {
     dt_call_options_t options = dtctl_call_options (self, flags);
     options.session = self->owner_session;
-    options.guards = self->guards;
+    options.guards = self->guard_count ? self->guards : NULL;
     options.guard_count = self->guard_count;
     return options;
 }

@@ -142,6 +142,9 @@ START_TEST (guards_that_make_no_sense_are_refused)
     ck_assert_int_eq (dt_client_put (client, path, value, &many, NULL), DT_INVALID);
     ck_assert_int_eq (dt_client_get (client, path, &one, NULL), DT_INVALID);
     ck_assert_int_eq (dt_client_put (client, path, value, &none, NULL), DT_INVALID);
+    dt_call_options_t uncounted = {.guards = guards}, counting = {.flags = DT_COUNT_ONLY};
+    ck_assert_int_eq (dt_client_put (client, path, value, &uncounted, NULL), DT_INVALID);
+    ck_assert_int_eq (dt_client_remove (client, path, &counting, NULL), DT_INVALID);
     guards[0].path = dt_bytes (NULL, 1);
     ck_assert_int_eq (dt_client_put (client, path, value, &one, NULL), DT_INVALID);
     s_end ();

@@ -80,6 +80,7 @@ static int s_ask (s_mount_t *self, uint32_t group, const s_request_t *request)
     options.flags = 0;
     options.no_session = true; // each step may be done twice
     if (request->operation == DT_OPERATION_GET) {
+        options.guards = NULL;
         options.guard_count = 0;
     }
     dt_result_free (&self->result);
@@ -178,6 +179,7 @@ static int s_name_holder (s_mount_t *self, uint32_t *group)
         return 0;
     }
     options.group = 0;
+    options.guards = NULL;
     options.guard_count = 0;
     dt_result_free (&self->result);
     int code = client_group_status (self->client, &options, &self->result);

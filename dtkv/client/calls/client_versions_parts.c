@@ -218,6 +218,7 @@ static int s_set_parts (dt_client_t *client, dt_bytes_t path, dt_versions_limits
 {
     s_walk_t walk = s_walk (client, path, options);
     const dt_call_options_t writing = walk.options;
+    walk.options.guards = NULL;
     walk.options.guard_count = 0;
     bool has_top = false;
     for (dt_iterator_t items; s_next (&walk) && s_ask_list (&walk, &items);) {

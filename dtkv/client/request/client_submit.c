@@ -384,10 +384,21 @@ static void s_split_window (client_request_t *self)
     }
 }
 
+// With these, a caller expects a removal to take less, or nothing.
+#define READ_FLAGS (DT_COUNT_ONLY | DT_DIRECTORIES_ONLY | DT_MOUNTS_ONLY)
+
 static const char *s_refuse_guards (const client_call_t *call, const dt_call_options_t *options)
 {
     if (options->guard_count > GUARDS_MAX) {
         return "a write may have at most 16 guards";
+    }
+    if (options->guards && options->guard_count == 0 && (call->flags & SLOT_WRITE)) {
+        return "guards is set, but guard_count is 0; give the count, or set guards to NULL";
+    }
+    if ((options->flags & READ_FLAGS) && (call->operation == DT_OPERATION_REMOVE ||
+                                          call->operation == DT_OPERATION_BATCH_REMOVE ||
+                                          call->operation == DT_OPERATION_RANGE_REMOVE)) {
+        return "a removal does not take the flags that narrow a listing, such as DT_COUNT_ONLY";
     }
     if (options->guard_count && !(call->flags & SLOT_WRITE)) {
         return "only writes take guards";
