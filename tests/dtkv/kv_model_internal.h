@@ -124,6 +124,8 @@ int kv_model_make_room (kv_model_t *self, msgpack_slice_t path, uint64_t flags);
 int kv_model_put (kv_model_t *self, msgpack_slice_t path, msgpack_slice_t value, uint64_t flags,
                   dt_buffer_t *body);
 int kv_model_mkdir (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_buffer_t *body);
+// 0, or why the transaction's conditions on a directory do not cover what is below it.
+int kv_model_judge_tested (const kv_model_t *self, msgpack_slice_t path, size_t below, bool moves);
 int kv_model_remove (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_buffer_t *body);
 int kv_model_increment (kv_model_t *self, msgpack_slice_t path, int64_t delta, uint64_t flags,
                         dt_buffer_t *body);

@@ -28,6 +28,11 @@ int kv_model_move (kv_model_t *self, msgpack_slice_t from, msgpack_slice_t to, u
     if (kv_model_mount_below (self, from)) {
         return DTKV_MOUNT_POINT;
     }
+    const int refusal = kv_model_judge_tested (
+        self, from, kv_model_count_below (self, from.data, from.bytes), true);
+    if (refusal) {
+        return refusal;
+    }
     if (kv_model_below (&target, from.data, from.bytes)) {
         return DTKV_INVALID_KEY;
     }

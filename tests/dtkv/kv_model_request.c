@@ -237,7 +237,7 @@ void kv_model_txn_note (const kv_model_t *self, msgpack_slice_t path, uint64_t b
 {
     if (self->agreed.has_level_13 && kv_model_count_below (self, path.data, path.bytes)) {
         const uint64_t own = kv_model_find (self, path.data, path.bytes)->modify_index;
-        const kv_model_tested_t item = {path, bound ? bound - 1 : own, has_children};
+        const kv_model_tested_t item = {path, bound ? bound - 1 : own, has_children, bound > 0};
         dt_buffer_append (tested, &item, sizeof item);
     }
 }

@@ -32,6 +32,7 @@ typedef struct {
     msgpack_slice_t path;
     uint64_t index;
     bool has_children; // and up to the creation of the newest child
+    bool is_bound;     // It also covers a move.
 } kv_model_tested_t;
 
 // Add a true condition to a list of those, if it is one. `bound`: what the modify index is less than; or 0.

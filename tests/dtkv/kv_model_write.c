@@ -10,6 +10,7 @@
 #include "tests/dtkv/kv_model_txn.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_index.h"
 
 int kv_model_make_room (kv_model_t *self, msgpack_slice_t path, uint64_t flags)
 {
@@ -173,15 +174,14 @@ int kv_model_mkdir (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_b
     return kv_model_nil (body, code);
 }
 
-// 0, or why the transaction's conditions on a directory do not cover what is below it.
-static int s_judge_tested (const kv_model_t *self, msgpack_slice_t path, size_t below)
+int kv_model_judge_tested (const kv_model_t *self, msgpack_slice_t path, size_t below, bool moves)
 {
     const kv_model_tested_t *items = (const void *) self->tested.data;
     bool is_tested = false, has_children = false;
     uint64_t known = 0, newest = 0;
     for (size_t i = 0; i < self->tested.bytes / sizeof *items; i++) {
         if (dtkv_bytes_compare (items[i].path.data, items[i].path.bytes, path.data, path.bytes) == 0) {
-            is_tested = true;
+            is_tested |= !moves || items[i].is_bound;
             has_children |= items[i].has_children;
             known = items[i].index > known ? items[i].index : known;
         }
@@ -197,7 +197,10 @@ static int s_judge_tested (const kv_model_t *self, msgpack_slice_t path, size_t 
             known = has_children && is_child && node->create_index > known ? node->create_index : known;
         }
     }
-    return newest > known ? DTKV_CAS_MISMATCH : 0;
+    const bool is_lost = known != newest &&
+                         known > kv_model_find (self, path.data, path.bytes)->modify_index &&
+                         known + PROTOCOL_INDEX_LEAP / 2 <= self->entry->index;
+    return newest > known || is_lost ? DTKV_CAS_MISMATCH : 0;
 }
 
 int kv_model_remove (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_buffer_t *body)
@@ -228,7 +231,7 @@ int kv_model_remove (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_
     if (cost <= self->removals_left && kv_model_lock_below (self, path)) {
         return kv_model_nil (body, DTKV_IS_LOCK_NODE);
     }
-    const int code = cost <= self->removals_left ? s_judge_tested (self, path, below) : 0;
+    const int code = cost <= self->removals_left ? kv_model_judge_tested (self, path, below, false) : 0;
     if (code) {
         return kv_model_nil (body, code);
     }

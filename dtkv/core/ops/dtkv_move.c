@@ -6,6 +6,7 @@
 #include "dtkv/core/modules/dtkv_module.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_tested.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
@@ -94,7 +95,8 @@ static int s_check (const dtkv_context_t *self, const dtkv_path_t *from, const d
 int dtkv_move (dtkv_context_t *self, const dtkv_request_t *request)
 {
     if (request->piece.role != DTKV_PIECE_NONE) {
-        return dtkv_piece_move (self, request);
+        const int refusal = dtkv_tested_judge_move (self, &request->path);
+        return refusal ? dtkv_reply_nil (self, refusal) : dtkv_piece_move (self, request);
     }
     const dtkv_path_t *from = &request->path;
     if (from->bytes == 0) {
@@ -108,7 +110,8 @@ int dtkv_move (dtkv_context_t *self, const dtkv_request_t *request)
     if (dtkv_mounts_below (&self->tree->mounts, from->data, from->bytes)) {
         return dtkv_reply_nil (self, DTKV_MOUNT_POINT);
     }
-    int code = s_check (self, from, node, &request->to);
+    int code = dtkv_tested_judge_move (self, from);
+    code = code ? code : s_check (self, from, node, &request->to);
     code = code ? code : DTKV_FIRST_OF (DTKV_ENTRY_ORDER, hooks->admit_removal, self, from, node, NULL);
     if (!code) {
         dtkv_load_t load = {

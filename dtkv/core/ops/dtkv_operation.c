@@ -24,6 +24,7 @@ int dtkv_run_write (dtkv_context_t *self, uint16_t operation, const dtkv_request
     types->is_searched = false;
     const int code = write (self, request);
     types->request = NULL;
+    dt_buffer_deinit (&types->written);
     return code;
 }
 

@@ -5,11 +5,13 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "transport/protocol/protocol_index.h"
 
 typedef struct {
     msgpack_slice_t path;
     uint64_t index;    // Nothing below the path may be newer,
     bool has_children; // unless one of its children was created later still.
+    bool is_bound;     // The condition gives that index as an upper bound.
 } s_tested_t;
 
 void dtkv_tested_note (dt_buffer_t *tested, const dtkv_tree_t *tree,
@@ -28,7 +30,7 @@ void dtkv_tested_note (dt_buffer_t *tested, const dtkv_tree_t *tree,
     if (directory && directory->descendants > 0) {
         const s_tested_t item = {condition->path,
                                  is_bound ? condition->number - 1 : directory->node.modify_index,
-                                 kind == DTKV_IF_CHILD_VERSION};
+                                 kind == DTKV_IF_CHILD_VERSION, is_bound};
         dt_buffer_append (tested, &item, sizeof item);
     }
 }
@@ -41,7 +43,8 @@ static bool s_find (const dtkv_context_t *context, const dtkv_path_t *path, s_te
     for (size_t i = 0; i < count; i++) {
         if (dtkv_slice_compare (items[i].path, (msgpack_slice_t){path->data, path->bytes}) == 0) {
             *sum = (s_tested_t){items[i].path, dtkv_most (sum->index, items[i].index),
-                                sum->has_children || items[i].has_children};
+                                sum->has_children || items[i].has_children,
+                                sum->is_bound || items[i].is_bound};
         }
     }
     raft_pacer_charge (context->tree->pacer, count * DTKV_COST_VISIT_NS);
@@ -64,7 +67,7 @@ int dtkv_tested_judge (const dtkv_context_t *context, const dtkv_path_t *path)
     if (has_mounts || directory->descendants > context->limits->range_items_max) {
         return dtkv_refuse (context->why, has_mounts ? DTKV_MOUNT_POINT : DTKV_BATCH_TOO_LARGE,
                             "a condition on this directory cannot cover %s; remove its parts "
-                            "first, or remove it without the condition",
+                            "first, or leave out the condition",
                             has_mounts ? "the subtrees mounted below it" : "so many keys");
     }
     uint64_t newest = 0;
@@ -81,11 +84,27 @@ int dtkv_tested_judge (const dtkv_context_t *context, const dtkv_path_t *path)
         }
     }
     dtkv_walk_deinit (&walk);
+    // An index that a key or the directory still has has survived.
+    if (known.index > dtkv_most (newest, directory->node.modify_index) &&
+        protocol_index_may_be_lost (known.index, context->change.index)) {
+        return dtkv_refuse (context->why, DTKV_CAS_MISMATCH,
+                            "the index in the directory's condition is from before a restore or a "
+                            "revival, or belongs to another group; list the directory again");
+    }
     return newest <= known.index
                ? 0
                : dtkv_refuse (context->why, DTKV_CAS_MISMATCH,
                               "the directory has a key from index %" PRIu64
                               ", which its condition does not cover; list it, and require that "
-                              "its index is less than that of the listing plus 1",
+                              "its index is at most that of the listing (HTTP: If-Match, or a "
+                              "comparison in a transaction with verbs)",
                               newest);
+}
+
+int dtkv_tested_judge_move (const dtkv_context_t *context, const dtkv_path_t *path)
+{
+    s_tested_t known = {0};
+    return context->tested && s_find (context, path, &known) && known.is_bound
+               ? dtkv_tested_judge (context, path)
+               : 0;
 }

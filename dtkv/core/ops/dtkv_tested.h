@@ -16,4 +16,7 @@ void dtkv_tested_note (dt_buffer_t *tested, const dtkv_tree_t *tree,
 // Returns 0, or why the context's conditions do not allow the removal of everything below a path.
 int dtkv_tested_judge (const dtkv_context_t *context, const dtkv_path_t *path);
 
+// The same for a move. It loses no key, so only a condition with an upper bound on the index counts.
+int dtkv_tested_judge_move (const dtkv_context_t *context, const dtkv_path_t *path);
+
 #endif // DTKV_TESTED_H

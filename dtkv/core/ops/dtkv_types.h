@@ -27,12 +27,13 @@ typedef struct dtkv_types {
     // While dtkv_run_write runs.
     const dtkv_request_t *request; // NULL if its values are not judged.
     uint16_t operation;
-    bool is_searched; // It is known that the request writes no `%types` key.
+    bool is_searched;    // `written` is filled in.
+    dt_buffer_t written; // Sorted hashes of the directories whose `%types` the request writes.
 } dtkv_types_t;
 
 // Call this before a key gets a new value. 0, or why the value is refused. From level 13 it must fit the
-// key's type, unless the request writes a `%types` key itself, or is a part that has been promised. A key
-// whose present value does not fit is read as text already, and takes any value.
+// key's type, unless the request writes a `%types` key beside it, or is a part that has been promised. A
+// key whose present value does not fit is read as text already, and takes any value.
 int dtkv_types_judge_value (dtkv_context_t *context, const dtkv_node_t *node,
                             const dtkv_path_t *path, msgpack_slice_t value);
 

@@ -1,33 +1,52 @@
 // Refuses a value that does not fit its key's type (ADR 0118).
 
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_hash.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_types_private.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "transport/protocol/protocol_scalar.h"
 
-static void s_see_change (void *found, const dtkv_place_t *place)
+static void s_see_change (void *directories, const dtkv_place_t *place)
 {
-    *(bool *) found |= protocol_types_is_path (place->path.data, place->path.bytes);
+    if (protocol_types_is_path (place->path.data, place->path.bytes)) {
+        const uint8_t *dot = memrchr (place->path.data, '.', place->path.bytes);
+        const uint64_t hash =
+            dt_hash64 (place->path.data, dot ? (size_t) (dot - place->path.data) : 0, 0);
+        dt_buffer_append (directories, &hash, sizeof hash);
+    }
 }
 
-static void s_see_place (void *found, const dtkv_place_t *place)
+static void s_see_place (void *directories, const dtkv_place_t *place)
 {
     if (place->operation == PROTOCOL_PATCH && place->request) {
-        dtkv_definition (PROTOCOL_PATCH)->list_changes (*place->request, s_see_change, found);
+        dtkv_definition (PROTOCOL_PATCH)->list_changes (*place->request, s_see_change, directories);
     } else if (place->creates) {
-        s_see_change (found, place);
+        s_see_change (directories, place);
     }
 }
 
-static bool s_writes_types (dtkv_types_t *self)
+static int s_by_hash (const void *one, const void *other)
 {
-    bool found = false;
+    return memcmp (one, other, sizeof (uint64_t));
+}
+
+// Whether the request writes a `%types` key in the directory of a key.
+static bool s_writes_types (dtkv_types_t *self, const dtkv_path_t *path)
+{
+    const uint64_t hash = dt_hash64 (path->data, path->parent_bytes, 0);
+    dt_buffer_t *found = &self->written;
     if (!self->is_searched) {
-        dtkv_visit (self->operation, self->request, self->limits, s_see_place, &found);
+        dtkv_visit (self->operation, self->request, self->limits, s_see_place, found);
+        if (found->bytes > 0) {
+            qsort (found->data, found->bytes / sizeof hash, sizeof hash, s_by_hash);
+        }
         self->is_searched = true;
     }
-    self->request = found ? NULL : self->request;
-    return found;
+    return found->bytes > 0 &&
+           bsearch (&hash, found->data, found->bytes / sizeof hash, sizeof hash, s_by_hash);
 }
 
 static bool s_would_break (protocol_type_t type, const dtkv_node_t *node, msgpack_slice_t value)
@@ -49,7 +68,7 @@ int dtkv_types_judge_value (dtkv_context_t *context, const dtkv_node_t *node,
     for (protocol_type_t type = PROTOCOL_TYPE_NUMBER; type <= PROTOCOL_TYPE_DATETIME; type++) {
         may_break = may_break || s_would_break (type, node, value);
     }
-    if (!may_break || s_writes_types (self)) {
+    if (!may_break || s_writes_types (self, path)) {
         return 0;
     }
     if (dtkv_types_is_exhausted (self)) {
