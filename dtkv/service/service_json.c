@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdarg.h>
+#include <strings.h>
 
 #include "base/dt_base64.h"
 #include "base/dt_quantity.h"
@@ -270,13 +271,21 @@ bool service_path_decode (dt_buffer_t *out, const char *text)
     return s_decode (out, text, strlen (text), '%', '/');
 }
 
+// The length of SERVICE_PATH_ENCODED at the start of a text, or 0. Some clients encode all punctuation.
+static size_t s_mark_bytes (const char *text)
+{
+    return strncmp (text, SERVICE_PATH_ENCODED, 2) == 0 ? 2
+           : strncasecmp (text, "%2E%2D", 6) == 0       ? 6
+                                                        : 0;
+}
+
 bool service_path_read (dt_buffer_t *path, const char *text, bool *directory)
 {
     const size_t bytes = strlen (text);
     *directory = bytes == 0 || text[bytes - 1] == '/';
-    const size_t mark = strlen (SERVICE_PATH_ENCODED);
+    const size_t mark = s_mark_bytes (text);
     const size_t end = bytes - (bytes > 0 && *directory);
-    if (strncmp (text, SERVICE_PATH_ENCODED, mark) != 0) {
+    if (mark == 0) {
         return s_decode (path, text, end, '%', '.');
     }
     const size_t own = strcspn (text, "/"); // A queue's name may follow in the usual form.

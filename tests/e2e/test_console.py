@@ -240,7 +240,7 @@ def test_flags_are_read_by_their_values(workspace: lib.Workspace) -> None:
     node.ctl("quota", "set", "app", "--keys", "100")
     node.ctl("put", "short", "1", "--ttl", "1h")
     for off in ("false", "False", "0", "no", "OFF", "0&recursive=false", "%66alse"):
-        check_equal(http_.error("DELETE", f"/v1/keys/app/?recursive={off}"), "409 HAS_CHILDREN")
+        check_equal(http_.error("DELETE", f"/v1/keys/app?recursive={off}"), "409 HAS_CHILDREN")
     check_equal(
         [http_.get(f"/v1/keys/app/?{query}").status for query in ("limit=%31", "recursive=%00")],
         [200, 400],
@@ -274,7 +274,7 @@ def test_flags_are_read_by_their_values(workspace: lib.Workspace) -> None:
     )
     events.close()
     flags = [
-        ("DELETE", "/v1/keys/app/", "recursive"),
+        ("DELETE", "/v1/keys/app", "recursive"),
         ("PUT", "/v1/keys/short", "keep_ttl"),
         *(("GET", *read) for read in reads),
         *(("GET", "/v1/watch/app/", flag) for flag in ("initial", "names", "previous")),
@@ -293,7 +293,7 @@ def test_flags_are_read_by_their_values(workspace: lib.Workspace) -> None:
         "keys/app/?count&match=x",
     ):
         check_equal(http_.get("/v1/" + address).status, 400, address)
-    check_equal(http_.ask("DELETE", "/v1/keys/app/?recursive=yes&recursive").status, 204)
+    check_equal(http_.ask("DELETE", "/v1/keys/app?recursive=yes&recursive").status, 204)
 
 
 def test_a_key_has_a_past(workspace: lib.Workspace) -> None:
@@ -320,12 +320,10 @@ def test_directories_are_told_from_values(workspace: lib.Workspace) -> None:
     check_equal(http_.error("GET", "/v1/keys/app/x/"), "409 PARENT_NOT_DIR")
     check("without a slash" in http_.get("/v1/keys/app/x/?count").json()["detail"], "what to do")
     check_equal(http_.error("PUT", "/v1/keys/app/x/y", b""), "409 PARENT_NOT_DIR")
-    check_equal(http_.error("DELETE", "/v1/keys/app/x/"), "409 PARENT_NOT_DIR")
-    check_equal(http_.error("DELETE", "/v1/keys/app/x/?recursive"), "409 PARENT_NOT_DIR")
-    check_equal(http_.error("DELETE", "/v1/keys/none/"), "404 NOT_FOUND")
+    check_equal(http_.error("DELETE", "/v1/keys/app/x/"), "400 INVALID_KEY")
+    check_equal(http_.error("DELETE", "/v1/keys/none"), "404 NOT_FOUND")
     check_equal(http_.error("DELETE", "/v1/keys/app"), "409 HAS_CHILDREN")
-    check_equal(http_.error("DELETE", "/v1/keys/app/"), "409 HAS_CHILDREN")
-    check_equal(http_.ask("DELETE", "/v1/keys/app/?recursive").status, 204)
+    check_equal(http_.ask("DELETE", "/v1/keys/app?recursive").status, 204)
     check_equal(http_.error("DELETE", "/v1/keys/?recursive"), "400 INVALID_KEY")
 
 
@@ -343,7 +341,7 @@ def test_large_values_do_not_cut_lists(workspace: lib.Workspace) -> None:
         ([f"d/k{number}" for number in range(6)], 1000000),
     )
     one = http_.get("/v1/keys/d/?values&limit=5").json()
-    check_equal((len(one["items"]), one["next"][:4]), (1, "k0//"), "a page with values")
+    check_equal((len(one["items"]), one["next"][:4]), (1, "k0.."), "a page with values")
 
 
 def test_a_large_directory_is_quick(workspace: lib.Workspace) -> None:
@@ -361,7 +359,7 @@ def test_a_large_directory_is_quick(workspace: lib.Workspace) -> None:
     page = http_.get("/v1/keys/big/?limit=200&after=k050000&values").json()
     check_equal(
         (len(page["items"]), page["items"][0]["value"], page["next"][:9]),
-        (200, {"text": "50001"}, "k050200//"),
+        (200, {"text": "50001"}, "k050200.."),
     )
     lib.in_time(1, [lambda: http_.get("/v1/keys/?match=K09999")] * 3, "a search through all")
     found = [item["name"] for item in http_.items("/v1/keys/?match=BIG/k09999&limit=4")]

@@ -55,13 +55,13 @@ def test_the_false_of_perl_removes_nothing(workspace):
     _, http, (client, *_) = start(workspace)
     client(201, "PUT keys/a/b", "1")
     for false in "", b"", {"base64": ""}:
-        client(400, "DELETE keys/a/", recursive=false)
+        client(400, "DELETE keys/a", recursive=false)
         client(400, "PUT documents/a", {"c": 1}, prune=false)
         client(400, "PUT documents/a", {}, prune=1, allow_empty=false)
         for item in {"do": "delete"}, {"verb": "rm"}:
             client(400, "POST transaction", {"then": [{**item, "path": "a", "recursive": false}]})
     check_equal(client(200, "GET keys/", recursive="")["items"][-1]["path"], "a/b")
-    http(204, "DELETE keys/a?recursive=")
+    http(204, "DELETE keys/a?recursive")
 
 
 def test_null_is_absent_and_empty_lists_and_maps_are_alike(workspace):

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import socket
 from typing import Any
+from urllib.parse import quote
 
 import lib
-from lib import Workspace, check_equal
+from lib import Workspace, check, check_equal
 from helpers.console import Events
 from helpers.http_api import HOUR_MS, PORT, Api, Queue
 
@@ -55,6 +56,89 @@ def test_a_listing_shows_one_moment(workspace: Workspace) -> None:
         for found in items, whole:
             found[:] = [(item["path"], item.get("value")) for item in found]
         check_equal(items, whole, top)
+
+
+def test_next_works_whether_or_not_it_is_encoded(workspace: Workspace) -> None:
+    api = Api(workspace.node(console=PORT))
+    names = ["web", "web-1", "web//01ce08000091", "web%2E%2E01", "a b+c&d#", "é", "x~2F", "100%25"]
+    for name in (quote(name, safe="") for name in names):
+        api(201, f"PUT keys/k/{name}/{name}", 1)
+        api(201, f"PUT topics/t/{name}")
+        api(200, f"POST locks/l/{name}/lock", {"do": "acquire", "lease_ms": HOUR_MS})
+        timer = {"delay_ms": HOUR_MS, "messages": [{"value": "m"}]}
+        api(201, f"PUT timers/t/{quote(names[0])}/{name}", timer)
+    encoders = (
+        str,
+        lambda text: quote(text, safe=""),
+        lambda text: "".join(f"%{byte:02X}" for byte in text.encode()),
+    )
+    for route in "keys/k/?", "keys/k/?recursive&", "topics/t/?", "locks/l/?", "timers/t/web/?":
+        whole = [item["path"] for item in api(200, f"GET {route}limit=99")["items"]]
+        check(len(whole) >= len(names), route)
+        for encode in encoders:
+            pages = [api(200, f"GET {route}limit=1")]
+            while pages[-1]["next"] and len(pages) < 99:
+                pages.append(api(200, f"GET {route}limit=1&after={encode(pages[-1]['next'])}"))
+            check_equal([item["path"] for page in pages for item in page["items"]], whole, route)
+
+
+def test_an_unset_variable_removes_nothing(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Api(node)
+    before = {"do": "revert", "index": write(api, "1", "other")["index"], "dry_run": True}
+    write(api, "1", "d/k")
+    api(201, "PUT topics/t")
+    for request in "keys/d/?recursive", "keys/d?recursive=", "keys/?recursive", "topics/t/":
+        api(400, f"DELETE {request}")
+    for request in "d/?prune", "?prune", "?prune&root=", "d?prune=", "d?prune&allow_empty=":
+        api(400, f"PUT documents/{request}", {"new": 1})
+    for request in "d/", "":
+        api(400, f"POST log/{request}", before)
+    api(400, "POST cluster/members", {"group": None, "do": "remove", "node": 1, "dry_run": True})
+    api(204, "DELETE topics/t")
+    check_equal(api(200, "POST log/?root", before)["removed"], 2)
+    check_equal(api(200, "PUT documents/?prune&root", {"new": 1})["removed"], 3)
+
+
+def test_a_condition_on_a_directory_covers_what_is_moved_or_copied(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console=PORT)
+    node.ctl("mount", "far", "2")
+    api = Api(node)
+    for do, to in ("copy", "copied"), ("move", "moved"), ("move", "far/moved"):
+        for newer in "d/new", "d/sub/k":
+            write(api, "1", "d/sub/k")
+            listed = str(api(200, "GET keys/d/")["index"])
+            write(api, "2", newer)
+            api(412, "POST keys/d", {"do": do, "to": to}, If_Match=listed)
+        listed = str(api(200, "GET keys/d/")["index"])
+        api(200, "POST keys/d", {"do": do, "to": to}, If_Match=listed)
+
+
+def test_an_index_that_a_restore_has_undone_is_no_condition(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Api(node)
+    kept = write(api, "unpaid", "inbox/order")["index"]
+    backup = f"{workspace.path}/backup"
+    node.ctl("backup", "save", backup)
+    api(204, "DELETE keys/inbox/order")
+    listed = api(200, "GET keys/inbox/")["index"]
+    node.stop()
+    node = workspace.node("restored", start=False, console=PORT)
+    lib.run([workspace.program("dtd"), "--restore", backup, "--data-dir", node.data_dir])
+    api = Api(node.start())
+    api(412, "DELETE keys/inbox?recursive", If_Match=str(listed))
+    node.ctl("txn", f"if index inbox < {listed + 1}", "then rm -r inbox", code=4)
+    api(200, "GET keys/inbox/order?meta")
+    node.ctl("txn", f"if index inbox < {kept + 1}", "then rm -r inbox")
+
+
+def test_only_the_types_of_its_own_directory_excuse_a_value(workspace: Workspace) -> None:
+    api = Api(workspace.node(console=PORT))
+    api(200, "PUT documents/cfg", {"port": 1})
+    for status, directory in (400, "other"), (200, "cfg"):
+        pairs = ("cfg/port", "x"), (f"{directory}/%25types", "{}")
+        puts = [{"do": "put", "path": path, "value": value} for path, value in pairs]
+        api(status, "POST transaction", {"then": puts})
 
 
 def test_a_listing_fails_without_its_moment(workspace: Workspace) -> None:

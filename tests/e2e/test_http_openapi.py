@@ -103,13 +103,15 @@ def tour_documents(call: Client, node: lib.Node) -> None:
     options = {"format": "env", "expand": True, "profile": "prod", "dry_run": True}
     call("applyDocument", 200, b"A=1\nA=2", path="config", last_wins=True, **options)
     text = b"db: {port: 2}\nnew: x\n"
-    how = {"path": "config", "format": "yaml", "prune": True, "allow_empty": False}
+    how = {"path": "config", "format": "yaml", "prune": True, "allow_empty": False, "root": False}
     token = call("applyDocument", 200, text, **how, dry_run=True)["token"]
     index = call("applyDocument", 200, text, **how, expect=token, message="m", **IF_EXISTS)["index"]
     call("applyDocument", 400, b"a: [", **how)
     check(call("getLog", 200, path="config", limit=5, before=index + 1)["items"], "a write is kept")
     call("revert", 200, {"do": "undo", "index": index, "message": "m"}, path="config")
-    call("revert", 200, {"do": "revert", "index": index, "dry_run": True}, path="config")
+    call(
+        "revert", 200, {"do": "revert", "index": index, "dry_run": True}, path="config", root=False
+    )
     for source in "{}", "{":
         call("checkDocument", 200, {"format": "json", "text": source})
     check_equal(call("checkDocument", 200, {"format": "boolean", "text": "Off"})["stored"], "false")

@@ -30,9 +30,9 @@ def test_a_topic_is_added_changed_and_removed(workspace: Workspace) -> None:
     check_equal(
         [i["kind"] for i in api(200, "GET keys/a/?recursive")["items"]], ["topic", "consumer"]
     )
-    for request in "PUT keys/a/t/c", "DELETE keys/a/?recursive", "PUT topics/a/t/inner":
+    for request in "PUT keys/a/t/c", "DELETE keys/a?recursive", "PUT topics/a/t/inner":
         check_equal(api(409, request)["error"], "IS_TOPIC", request)
-    check_equal(api(409, "DELETE topics/a/")["error"], "NOT_TOPIC")
+    check_equal(api(409, "DELETE topics/a")["error"], "NOT_TOPIC")
     same = f"topic_id={old['topic_id']}"
     api(204, f"DELETE positions/a/t/c?{same}")
     api(404, "DELETE positions/a/t/c")

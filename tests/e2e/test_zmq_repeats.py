@@ -88,7 +88,7 @@ def check_each_write(client, plain):
     write(200, "POST keys/app/k", {"do": "copy", "to": "app/d/copy"})
     write(200, "POST keys/app/k", {"do": "move", "to": "app/moved"})
     write(204, "DELETE keys/app/moved")
-    write(204, "DELETE keys/app/d/", recursive=True)
+    write(204, "DELETE keys/app/d", recursive=True)
     check_equal(write(200, "POST transaction", {"then": [COUNT]})["results"], [{"sum": 1}])
     write(200, "POST transaction", {"once": "app/own", "then": [COUNT]})
     write(200, "PUT documents/app/document", {"a": 1}, headers={"If-None-Match": "*"})

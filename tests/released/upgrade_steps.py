@@ -87,6 +87,14 @@ STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
     ),
     # A group that still has sessions is removed only with --yes.
     "groups": (("tests/clients/cases/subtrees.json", '"rm", "6"]', '"rm", "6", "--yes"]'),),
+    # The path of a DELETE does not end with a slash.
+    "removals": (
+        ("tests/e2e/test_front_ends.py", 'DELETE keys/$/d/"', 'DELETE keys/$/d"'),
+        ("tests/e2e/test_front_ends.py", "DELETE keys/$/d/?", "DELETE keys/$/d?"),
+        ("tests/e2e/test_topics_http.py", "DELETE keys/a/?", "DELETE keys/a?"),
+        ("tests/e2e/test_topics_http.py", 'DELETE topics/a/"', 'DELETE topics/a"'),
+        ("tests/e2e/test_zmq_repeats.py", 'DELETE keys/app/d/"', 'DELETE keys/app/d"'),
+    ),
     # A gateway must be able to read etcd's users.
     "gateways": (
         (

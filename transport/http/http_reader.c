@@ -12,6 +12,7 @@ void http_reader_deinit (http_reader_t *self)
 {
     dt_buffer_deinit (&self->line);
     dt_buffer_deinit (&self->parameters);
+    dt_buffer_deinit (&self->empty);
     if (self->headers.data) { // They hold the caller's client key.
         explicit_bzero (self->headers.data, self->headers.bytes);
     }
@@ -67,6 +68,10 @@ static int s_on_url (http_parser *parser, const char *url, size_t bytes)
         const char *equals = s_find (name, stop, '='), *value = equals + (equals < stop);
         s_add (&self->parameters, name, (size_t) (equals - name));
         s_add (&self->parameters, value, (size_t) (stop - value));
+        if (equals + 1 == stop) {
+            s_add (&self->empty, name, (size_t) (equals - name));
+            s_add (&self->empty, "", 0);
+        }
     }
     for (size_t i = 0; i < self->parameters.bytes; i++) {
         self->parameters.data[i] = self->parameters.data[i] == '+' ? ' ' : self->parameters.data[i];

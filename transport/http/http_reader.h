@@ -15,6 +15,7 @@
 typedef struct {
     dt_buffer_t line;       // The method, and then the path without host and parameters.
     dt_buffer_t parameters; // Names and values in turn, as they were sent, but with spaces for `+`.
+    dt_buffer_t empty;      // Those of the parameters that were sent as `name=`.
     dt_buffer_t headers;    // Names and values in turn.
     const char *malformed;  // What is wrong with a header or a chunk, or NULL. It is static.
     uint64_t left;          // Bytes of the body, or of its present chunk, that are still to come.

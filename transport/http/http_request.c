@@ -44,6 +44,11 @@ bool http_request_parameter (const http_request_t *self, const char *name, const
     return found != NULL;
 }
 
+bool http_request_is_empty (const http_request_t *self, const char *name)
+{
+    return s_next (&self->reader.empty, &(size_t){0}, name) != NULL;
+}
+
 const char *http_request_header_list (const http_request_t *self, const char *name,
                                       dt_buffer_t *list)
 {

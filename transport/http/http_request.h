@@ -57,6 +57,9 @@ const char *http_request_header (const http_request_t *self, const char *name);
 // Whether the address has a parameter, `name` or `name=value`; *value is "" without one.
 bool http_request_parameter (const http_request_t *self, const char *name, const char **value);
 
+// Whether the address has `name=` without a value, as opposed to a bare `name`.
+bool http_request_is_empty (const http_request_t *self, const char *name);
+
 // Append the values of all lines of a header as one text, joined by commas and ended by a NUL
 // [RFC 9110 5.3]. Returns that text; NULL: the header was not sent. `list` must be empty.
 const char *http_request_header_list (const http_request_t *self, const char *name,

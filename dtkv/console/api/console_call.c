@@ -88,6 +88,34 @@ bool console_call_flag (console_call_t *self, const char *name, bool *flag)
     return good;
 }
 
+bool console_call_removal_flag (console_call_t *self, const char *name, bool *flag)
+{
+    return console_call_flag (self, name, flag) &&
+           (!http_request_is_empty (self->request, name) ||
+            console_invalid (self,
+                             "%s removes data, so its value must not be empty; send %s=true or "
+                             "%s=false",
+                             name, name, name));
+}
+
+bool console_call_names_target (console_call_t *self, bool allows_root)
+{
+    bool is_root = false;
+    if (!console_call_removal_flag (self, "root", &is_root)) {
+        return false;
+    }
+    if (allows_root && self->path.bytes == 0) {
+        return is_root || console_refuse (self, 400, DT_INVALID_KEY,
+                                          "the path is empty, and this request can remove keys; "
+                                          "add the parameter root if you mean the whole tree");
+    }
+    return console_call_has_path (self) &&
+           (!self->directory ||
+            console_refuse (self, 400, DT_INVALID_KEY,
+                            "the path ends with a slash, so its last name may be missing, and this "
+                            "request can remove keys; leave out the slash, also for a directory"));
+}
+
 bool console_call_parameter (console_call_t *self, const char *name, const char **text)
 {
     if (!http_request_parameter (self->request, name, text)) {

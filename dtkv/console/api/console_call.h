@@ -168,6 +168,11 @@ bool console_call_allows (console_call_t *self, const char *const *names);
 // A parameter that is on or off: `name` alone, or with true, 1, yes, on, false, 0, no or off in any
 // case. *flag is false if there is none.
 bool console_call_flag (console_call_t *self, const char *name, bool *flag);
+// The same for a flag that removes data. It refuses `name=`, which may be an unset variable.
+bool console_call_removal_flag (console_call_t *self, const char *name, bool *flag);
+// For a request that removes: its path does not look as if a variable was unset. So it does not end with a
+// slash, and is empty only with `allows_root` and the flag `root`.
+bool console_call_names_target (console_call_t *self, bool allows_root);
 // A parameter as it was sent; *text is NULL if there is none. Here and below, a parameter that is
 // repeated with another value is refused.
 bool console_call_parameter (console_call_t *self, const char *name, const char **text);

@@ -170,9 +170,10 @@ static bool s_take_parameters (s_put_t *self, console_call_t *call)
     return s_take_format (call, &self->format) && s_take_profiles (call, &self->options) &&
            console_call_flag (call, "expand", &self->options.expands) &&
            console_call_flag (call, "last_wins", &self->options.last_wins) &&
-           console_call_flag (call, "prune", &self->apply.prune) &&
+           console_call_removal_flag (call, "prune", &self->apply.prune) &&
+           (!self->apply.prune || console_call_names_target (call, true)) &&
            console_call_flag (call, "keep_order", &self->apply.keeps_order) &&
-           console_call_flag (call, "allow_empty", &self->allows_empty) &&
+           console_call_removal_flag (call, "allow_empty", &self->allows_empty) &&
            console_call_flag (call, "dry_run", &self->is_dry_run) &&
            console_call_text (call, "message", &self->message) &&
            console_check_message (call, self->message) &&

@@ -1,8 +1,10 @@
 #include "dtkv/console/api/console_fields.h"
 
+#include "dtkv/console/api/console_routes.h"
+
 void console_fields_run (console_call_t *call, const console_action_t *actions)
 {
-    if (!console_call_allows (call, CONSOLE_NAMES (NULL)) ||
+    if ((!call->run.route->parameters && !console_call_allows (call, CONSOLE_NAMES (NULL))) ||
         !console_call_json (call, JSON_ALLOW_NUL, &call->body)) {
         return;
     }

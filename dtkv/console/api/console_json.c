@@ -1,5 +1,6 @@
 #include "dtkv/console/api/console_json.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -143,12 +144,20 @@ json_t *console_json_path (dt_bytes_t path, bool directory)
     return self;
 }
 
-json_t *console_json_param (dt_bytes_t path)
+// Whether a byte may be left as it is in a query, which a client may also encode.
+static bool s_is_url_safe (uint8_t byte)
+{
+    return byte && byte < 128 && (isalnum (byte) || strchr (".-_@:", byte));
+}
+
+// The text means the same once it is percent-encoded. With `is_url_safe`, it need not be encoded.
+static json_t *s_param (dt_bytes_t path, bool is_url_safe)
 {
     const uint8_t *data = path.data;
     bool is_plain = dt_utf8_is_valid (path.data, path.bytes);
     for (size_t i = 0; i < path.bytes; i++) {
-        is_plain &= data[i] && data[i] != '%' && data[i] != '/';
+        is_plain &=
+            is_url_safe ? s_is_url_safe (data[i]) : data[i] && data[i] != '%' && data[i] != '/';
     }
     if (is_plain) {
         return console_json_text (path);
@@ -156,12 +165,19 @@ json_t *console_json_param (dt_bytes_t path)
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, SERVICE_PATH_ENCODED);
     for (size_t i = 0; i < path.bytes; i++) {
-        const bool is_kept = data[i] > ' ' && data[i] < '~' && data[i] != '%' && data[i] != '/';
+        const bool is_kept =
+            is_url_safe ? s_is_url_safe (data[i])
+                        : data[i] > ' ' && data[i] < '~' && data[i] != '%' && data[i] != '/';
         dt_buffer_printf (&text, is_kept ? "%c" : "~%02X", data[i]);
     }
     json_t *self = json_stringn ((char *) text.data, text.bytes);
     dt_buffer_deinit (&text);
     return self;
+}
+
+json_t *console_json_param (dt_bytes_t path)
+{
+    return s_param (path, false);
 }
 
 json_t *console_json_with_params (json_t *object)
@@ -173,8 +189,11 @@ json_t *console_json_with_params (json_t *object)
         dt_buffer_t path = {0};
         bool directory;
         if (url && service_path_read (&path, url, &directory)) {
-            json_object_set_new (object, fields[i][1],
-                                 console_json_param (dt_bytes (path.data, path.bytes)));
+            const dt_bytes_t found = dt_bytes (path.data, path.bytes);
+            json_object_set_new (object, fields[i][1], console_json_param (found));
+            if (strcmp (fields[i][0], "next") == 0) {
+                json_object_set_new (object, "next", s_param (found, true));
+            }
         }
         dt_buffer_deinit (&path);
     }

@@ -28,7 +28,8 @@ json_t *console_json_path (dt_bytes_t path, bool directory);
 // A path for a client that percent-encodes what it puts into a URL.
 json_t *console_json_param (dt_bytes_t path);
 
-// Add that form beside each of the fields `path`, `next` and `source` that holds a path. Returns the object.
+// Add that form beside each of the fields `path`, `next` and `source` that holds a path. `next` itself
+// gets a form that means the same whether or not a client percent-encodes it. Returns the object.
 json_t *console_json_with_params (json_t *object);
 
 // The name and path of a key.

@@ -215,10 +215,6 @@ static bool s_plan (console_call_t *self, const dt_node_t *node, const void *wan
 {
     const s_write_t *write = wanted;
     const dt_bytes_t path = console_call_path (self);
-    if (node->has_value && !console_is_directory (node) && self->directory &&
-        write->what == S_REMOVE) {
-        return console_fail (self, DT_PARENT_NOT_DIR, NULL);
-    }
     const uint64_t known = console_matched_index (self, node, self->result->index);
     if (known > 0 && (write->flags & DT_RECURSIVE)) {
         if (*write->has_tried) { // Its conditions were false.
@@ -264,11 +260,8 @@ static void s_answer_written (console_call_t *self, const s_write_t *write,
 
 static void s_carry_out (console_call_t *self, const s_write_t *write)
 {
-    // Not the root, which has no index: the store says that it stays.
-    bool of_directory =
-        write->what == S_REMOVE && self->directory && console_call_path (self).bytes > 0;
-    if (self->condition.match || self->condition.none_match || of_directory ||
-        write->choice.sets_type || write->choice.sets_marks) {
+    if (self->condition.match || self->condition.none_match || write->choice.sets_type ||
+        write->choice.sets_marks) {
         dt_result_t written;
         if (console_rewrite (self, s_plan, write, &written)) {
             if (write->choice.sets_marks) {
@@ -385,7 +378,7 @@ void console_keys_post (console_call_t *self)
 void console_keys_delete (console_call_t *self)
 {
     bool recursive, has_tried = false;
-    if (console_call_flag (self, "recursive", &recursive)) {
+    if (console_call_removal_flag (self, "recursive", &recursive)) {
         s_carry_out (self, &(s_write_t){.what = S_REMOVE,
                                         .flags = recursive ? DT_RECURSIVE : 0U,
                                         .has_tried = &has_tried});

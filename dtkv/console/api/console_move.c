@@ -8,7 +8,7 @@
 typedef struct {
     console_call_t *call;
     dt_bytes_t to;
-    const document_move_t *move;
+    document_move_t *move;
     bool is_answered;
 } s_move_t;
 
@@ -25,9 +25,13 @@ static bool s_check_free (console_call_t *call, dt_bytes_t to)
 static bool s_check (void *user, const dt_node_t *source)
 {
     s_move_t *self = user;
-    self->is_answered = !console_check_condition (self->call, source, self->move->result->index) ||
+    const uint64_t read_index = self->move->result->index;
+    const bool was_false = self->move->known > 0; // An earlier attempt had that condition.
+    self->move->known = console_matched_index (self->call, source, read_index);
+    self->is_answered = !console_check_condition (self->call, source, read_index) ||
                         !console_check_target (self->call, source) ||
-                        !s_check_free (self->call, self->to);
+                        !s_check_free (self->call, self->to) ||
+                        (was_false && !console_fail (self->call, DT_CAS_MISMATCH, NULL));
     return !self->is_answered;
 }
 
@@ -49,7 +53,8 @@ void console_move (console_call_t *call)
             console_answer_json (
                 call, 200, json_pack ("{s:o}", "index", console_json_number (move.result->index)));
         } else if (move.why[0]) {
-            console_refuse (call, code == DT_TOO_BIG ? 413 : 409, code, "%s", move.why);
+            const int status = code == DT_TOO_BIG ? 413 : code == DT_CAS_MISMATCH ? 412 : 409;
+            console_refuse (call, status, code, "%s", move.why);
         } else if (!self.is_answered) {
             console_fail (call, code, move.result);
         }

@@ -47,7 +47,7 @@ static void s_answer (console_call_t *call, bool done, json_t *before, json_t *a
 }
 
 // Read the body, in the one spelling that json_unpack takes.
-static bool s_read_body (console_call_t *call, json_t **body)
+static bool s_read_body (console_call_t *call, const char *const *kept, json_t **body)
 {
     if (!console_call_json (call, 0, body)) {
         return false;
@@ -57,7 +57,7 @@ static bool s_read_body (console_call_t *call, json_t **body)
         *body = json_object ();
     }
     service_json_drop_nulls (
-        *body, CONSOLE_NAMES ("group", "node", "by", "peer", "service", "dry_run", "force"), NULL);
+        *body, CONSOLE_NAMES ("group", "node", "by", "peer", "service", "dry_run", "force"), kept);
     for (void *at = json_object_iter (*body); at; at = json_object_iter_next (*body, at)) {
         json_int_t number;
         if (service_json_integer (json_object_iter_value (at), &number)) {
@@ -99,7 +99,7 @@ void console_lead (console_call_t *call)
     json_int_t group = 0;
     json_int_t node = 0;
     int dry_run = 0;
-    if (!console_call_allows (call, parameters) || !s_read_body (call, &body)) {
+    if (!console_call_allows (call, parameters) || !s_read_body (call, NULL, &body)) {
         return;
     }
     if (json_unpack_ex (body, &error, 0, "{s?I, s?I, s?b !}", "group", &group, "node", &node,
@@ -214,7 +214,9 @@ void console_members (console_call_t *call)
     const char *what = "", *peer = NULL, *service = NULL, *why = NULL;
     char peer_endpoint[DT_GROUP_ENDPOINT_BYTES_MAX + 1];
     char service_endpoint[DT_GROUP_ENDPOINT_BYTES_MAX + 1];
-    if (!console_call_allows (call, parameters) || !s_read_body (call, &body)) {
+    // A null group may be an unset variable, so it does not stand for the default group.
+    if (!console_call_allows (call, parameters) ||
+        !s_read_body (call, CONSOLE_NAMES ("group"), &body)) {
         return;
     }
     s_request_t request = {0};

@@ -50,7 +50,8 @@ static void s_revert (console_call_t *call)
         .path = console_call_path (call), .is_undo = is_undo, .keeps_values = true};
     uint64_t is_dry_run = 0, skips_lost = 0, removes_moved = 0, reveals = 0;
     console_caller_t caller = {0};
-    if (console_fields_number (call, "index", is_undo ? 1 : 0, UINT64_MAX, &options.index) &&
+    if ((is_undo || console_call_names_target (call, true)) &&
+        console_fields_number (call, "index", is_undo ? 1 : 0, UINT64_MAX, &options.index) &&
         console_fields_text (call, "message", &options.message) &&
         console_check_message (call, options.message) &&
         console_fields_flag (call, "dry_run", &is_dry_run) &&

@@ -1,6 +1,7 @@
 #include "dtkv/console/api/console_rewrite.h"
 
 #include "dtkv/console/api/console_once.h"
+#include "transport/protocol/protocol_index.h"
 
 enum { TRIES_MAX = 16 };
 
@@ -16,7 +17,10 @@ bool console_find (console_call_t *call, dt_bytes_t path, dt_node_t *node)
 uint64_t console_matched_index (console_call_t *call, const dt_node_t *node, uint64_t read_index)
 {
     const uint64_t index = console_condition_highest (&call->condition, read_index);
-    return console_is_directory (node) && index >= node->meta.modify_index ? index : 0;
+    const bool is_later =
+        index > node->meta.modify_index && !protocol_index_may_be_lost (index, read_index);
+    return console_is_directory (node) && (index == node->meta.modify_index || is_later) ? index
+                                                                                         : 0;
 }
 
 bool console_check_condition (console_call_t *call, const dt_node_t *node, uint64_t read_index)

@@ -10,7 +10,7 @@
 bool console_find (console_call_t *call, dt_bytes_t path, dt_node_t *node);
 
 // If `node` is a directory, as read at an index: the index in If-Match since which it has not changed itself.
-// Otherwise 0.
+// Otherwise 0, also if a restore or a revival may have undone that index.
 uint64_t console_matched_index (console_call_t *call, const dt_node_t *node, uint64_t read_index);
 
 // If-Match and If-None-Match hold for `node`. Returns false after answering the request.

@@ -23,12 +23,12 @@ const console_route_t console_routes[] = {
     {"GET", "/v1/documents/", console_documents_get, CONSOLE_ANY, NULL, PORT},
     {"PUT", "/v1/documents/", console_documents_put, CONSOLE_ANY,
      CONSOLE_NAMES ("format", "profile", "expand", "last_wins", "prune", "allow_empty", "dry_run",
-                    "message", "expect", "keep_order", "reveal"),
+                    "message", "expect", "keep_order", "reveal", "root"),
      PORT},
     {"POST", "/v1/check", console_check, CONSOLE_UNCONDITIONAL, NONE, PORT},
     {"GET", "/v1/log/", console_log_get, CONSOLE_ANY, CONSOLE_NAMES ("limit", "before", "reveal"),
      PORT},
-    {"POST", "/v1/log/", console_log_post, CONSOLE_UNCONDITIONAL, NONE, PORT},
+    {"POST", "/v1/log/", console_log_post, CONSOLE_UNCONDITIONAL, CONSOLE_NAMES ("root"), PORT},
 
     {"GET", "/v1/topics/", console_topics_get, CONSOLE_UNCONDITIONAL, NULL, PORT},
     {"PUT", "/v1/topics/", console_topics_put, CONSOLE_ANY, NULL, PORT},
@@ -106,6 +106,7 @@ void console_route_run (const console_route_t *route, console_call_t *call)
         console_invalid (call, "this request takes its parameters in the URL, and no body");
     } else if ((!route->parameters || console_call_allows (call, route->parameters)) &&
                (route->form == CONSOLE_ANY || console_call_is_unconditional (call)) &&
+               (strcmp (route->method, "DELETE") != 0 || console_call_names_target (call, false)) &&
                (s_protects (route) || console_once_claim (call))) {
         route->run (call);
     }

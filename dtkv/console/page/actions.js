@@ -164,7 +164,7 @@ export async function removeDirectory(directory) {
       : ' is empty.',
   );
   const remove = async () => {
-    await ask('DELETE', `keys/${directory}?recursive`);
+    await ask('DELETE', `keys/${directory.slice(0, -1)}?recursive`);
     location.hash = `#/keys/${parent(directory)}`;
   };
   form('Remove this directory?', [warning], 'Remove', remove, { isDanger: true });

@@ -85,13 +85,16 @@ function hasBothEnds(plan) {
   );
 }
 
+/** A revert takes no slash at the end, and the root only with a flag. @param {string} path */
+const logRoute = (path) => (path ? `log/${path.replace(/\/$/, '')}` : 'log/?root');
+
 /**
  * A dry run. If the node cannot see what else the write changed, it warns that a move may have another end.
  * That warning is left out if the plan has both ends.
  * @param {string} path @param {Request} request
  */
 async function dryRun(path, request) {
-  const plan = await post(`log/${path}`, { ...request, dry_run: true });
+  const plan = await post(logRoute(path), { ...request, dry_run: true });
   if ('move_note' in plan && hasBothEnds(plan)) plan.notes.splice(plan.move_note, 1);
   return plan;
 }
@@ -137,7 +140,10 @@ async function goBack(path, request, done) {
     ].filter(Boolean),
     verb,
     async () => {
-      const answer = await post(`log/${path}`, { ...request, message: message.value || undefined });
+      const answer = await post(logRoute(path), {
+        ...request,
+        message: message.value || undefined,
+      });
       done();
       report(said, answer);
     },

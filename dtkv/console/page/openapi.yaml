@@ -111,6 +111,7 @@ paths:
       operationId: deleteKey
       tags: [keys]
       summary: Delete a key or a directory
+      description: The path must not end with a slash.
       parameters:
         - {$ref: '#/components/parameters/recursive'}
         - {$ref: '#/components/parameters/IfMatch'}
@@ -289,6 +290,7 @@ paths:
         - {name: expand, in: query, description: 'In a .env file, replace references with their values.', schema: {type: boolean}}
         - {name: last_wins, in: query, description: 'In .env, .properties and INI, take the last of duplicate keys.', schema: {type: boolean}}
         - {name: prune, in: query, description: Remove the keys that the document lacks., schema: {type: boolean}}
+        - {$ref: '#/components/parameters/root'}
         - {name: allow_empty, in: query, description: Let `prune` remove everything., schema: {type: boolean}}
         - {name: keep_order, in: query, description: Store the order of sorted names too., schema: {type: boolean}}
         - {$ref: '#/components/parameters/reveal'}
@@ -361,6 +363,7 @@ paths:
       operationId: revert
       tags: [documents]
       summary: Take a subtree back to an index, or undo one write
+      parameters: [{$ref: '#/components/parameters/root'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LogAction'}}}}
       responses:
         '200':
@@ -1114,6 +1117,7 @@ components:
       description: Leave the values out. This needs only the `list` permission.
       schema: {type: boolean}
     reveal: {name: reveal, in: query, description: Include the values that are marked as secret., schema: {type: boolean}}
+    root: {name: root, in: query, description: Allow an empty path to prune or revert the whole tree., schema: {type: boolean}}
     values: {name: values, in: query, description: Include the values., schema: {type: boolean}}
     recursive:
       name: recursive

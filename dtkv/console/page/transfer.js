@@ -88,7 +88,7 @@ export function importFile(directory) {
   form(`Import into ${titled(directory)}`, fields, 'Show changes', async () => {
     const body = await file.files[0].arrayBuffer();
     const options = `prune=${prune.checked}&keep_order=${ordered.checked}&expand=${expand.checked}${profileParameter(profile)}`;
-    const url = `documents/${directory}?format=${format.value}&${options}`;
+    const url = `documents/${directory.slice(0, -1)}?format=${format.value}&${options}&root=${!directory}`;
     const plan = await (await ask('PUT', `${url}&dry_run`, { body })).json();
     if (plan.changes.length === 0) return tell('The directory already matches this file.');
     const message = h('input', { maxLength: 1024, placeholder: 'Optional' });

@@ -184,6 +184,7 @@ static bool s_read_line (const json_t *head, http_request_t *request, service_pr
 static bool s_destroys (const char *method, const char *flag)
 {
     return strcmp (flag, "prune") == 0 || strcmp (flag, "allow_empty") == 0 ||
+           strcmp (flag, "root") == 0 ||
            (strcmp (flag, "recursive") == 0 && strcmp (method, "DELETE") == 0);
 }
 

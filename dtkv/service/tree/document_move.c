@@ -41,6 +41,11 @@ static int s_copy_node (s_attempt_t *self, dt_bytes_t name, const dt_node_t *nod
                : node->flags & DT_NODE_LOCK ? DT_IS_LOCK_NODE
                                             : DT_IS_TEMP_NODE;
     }
+    if (move->known && node->meta.modify_index > move->known) {
+        (void) snprintf (move->why, sizeof move->why, "%.*s is newer than the condition's index",
+                         (int) name.bytes, (const char *) name.data);
+        return DT_CAS_MISMATCH;
+    }
     const dt_bytes_t path = document_whole_path (&self->path, move->to, name);
     if (node->flags & DT_NODE_DIRECTORY) {
         dt_txn_mkdir (self->txn, path, move->flags);
@@ -73,7 +78,8 @@ static int s_copy_children (s_attempt_t *self, dt_bytes_t top)
 {
     document_move_t *move = self->move;
     const dt_page_t page = {.items_max = COPY_ITEMS_MAX, .bytes_max = COPY_BYTES_MAX};
-    const dt_call_options_t options = move->caller->options (move->caller, DT_RECURSIVE);
+    const dt_call_options_t options =
+        move->caller->options (move->caller, DT_RECURSIVE | (move->known ? DT_META : 0U));
     dt_iterator_t items;
     dt_bytes_t next;
     uint64_t count;
@@ -280,6 +286,11 @@ static int s_plan (s_attempt_t *self)
         code = s_copy_node (self, dt_bytes (NULL, 0), &node);
     } else {
         dt_txn_if_modify_index (self->txn, move->from, node.meta.modify_index);
+        if (move->known) { // The node makes this cover all that is below (dtkv_tested.h).
+            dt_txn_compare_range (
+                self->txn, move->from, &(dt_range_t){.to_end = true},
+                &(dt_comparison_t){DT_TXN_MODIFY_INDEX, DT_TXN_LESS, .number = move->known + 1});
+        }
         dt_txn_move (self->txn, move->from, move->to, move->flags);
         self->had_place = node.flags & DT_NODE_DIRECTORY && s_is_rename (move) &&
                           s_has_place (move->caller, move->from);

@@ -18,6 +18,7 @@ typedef struct {
     // exists, and a copy must have it. Without it, a move whose types cannot be written goes without them.
     bool (*check) (void *user, const dt_node_t *source);
     void *user;
+    uint64_t known; // `check` may set it: nothing below the source may have a later index. 0: any.
     dt_result_t *result; // Of the last request, or NULL. The caller frees it.
     char why[256];       // Why this code has refused; empty if the node or `check` has.
 } document_move_t;
