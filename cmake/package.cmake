@@ -3,15 +3,6 @@ include (GNUInstallDirs)
 install (FILES README.md CHANGELOG.md LICENSE COMPONENT docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install (DIRECTORY docs demos COMPONENT docs DESTINATION ${CMAKE_INSTALL_DOCDIR}
     FILES_MATCHING PATTERN "*.md" PATTERN "*.png" PATTERN "*.[ch]" PATTERN "*.py" PATTERN "*.go" PATTERN "*.java")
-set_property (DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/former_pages.txt)
-file (STRINGS cmake/former_pages.txt former_pages REGEX "^[^#]")
-file (MAKE_DIRECTORY ${PROJECT_BINARY_DIR}/former_pages)
-foreach (row IN LISTS former_pages)
-    separate_arguments (row)
-    list (POP_FRONT row name page)
-    file (CREATE_LINK ${page} ${PROJECT_BINARY_DIR}/former_pages/${name} SYMBOLIC)
-endforeach ()
-install (DIRECTORY ${PROJECT_BINARY_DIR}/former_pages/ COMPONENT docs DESTINATION ${CMAKE_INSTALL_DOCDIR}/docs)
 file (GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} base/*.md actors/*.md storage/*.md transport/*.md raft/*.md dtkv/*.md monitoring/*
       scripts/*.md tests/*.md tests/*.pml dtkv/client/dt_*.h dtkv/client/example.c dtkv/client/js/index.d.ts raft/machine/dt_machine*.h
       dtkv/node/dt_*.h dtkv/console/page/openapi.yaml)

@@ -1,5 +1,5 @@
 #!/bin/bash
-# backup - one cluster lives through each row of the table at the top of docs/BACKUP.md.
+# backup - one cluster lives through each row of the table at the top of docs/operate/BACKUP.md.
 # shellcheck source=demos/lib.sh
 . "$(dirname "$(realpath "$0")")/../lib.sh"
 

@@ -1,7 +1,7 @@
 // dt_client_mount - one tree over many groups: which subtree lives in which.
 //
 // A mount point is a name in the tree whose subtree lives in another group, under the same paths.
-// Whoever asks the wrong group is told DT_MOVED (docs/PROTOCOL.md, "Mount points").
+// Whoever asks the wrong group is told DT_MOVED (docs/internals/PROTOCOL.md, "Mount points").
 
 #ifndef DT_CLIENT_MOUNT_H
 #define DT_CLIENT_MOUNT_H

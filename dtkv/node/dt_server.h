@@ -160,7 +160,7 @@ DT_PUBLIC int dt_server_wait_ready (dt_server_t *node, uint32_t timeout_ms);
 DT_PUBLIC int dt_server_check (dt_server_t *node);
 
 // Reread the file named by the setting cluster-key, as a step in rotating the cluster key
-// (docs/SECURITY.md). The node reconnects where necessary. Returns 0, or DT_SERVER_USAGE if the
+// (docs/operate/SECURITY.md). The node reconnects where necessary. Returns 0, or DT_SERVER_USAGE if the
 // file is unusable; `error` (may be NULL) then says why, and the node keeps its current cluster
 // key. Call it from one thread at a time.
 DT_PUBLIC int dt_server_read_keys (dt_server_t *node, char *error, size_t error_bytes);

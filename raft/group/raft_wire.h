@@ -16,7 +16,7 @@
 //     63  u8  proven           as log_entry_t says
 //     64      the payload
 //
-// Entries have no index of their own: they follow prev_index. docs/PEER_PROTOCOL.md has the
+// Entries have no index of their own: they follow prev_index. docs/internals/PEER_PROTOCOL.md has the
 // grammar.
 
 #ifndef RAFT_WIRE_H

@@ -187,7 +187,7 @@ typedef struct {
 
     // If false, the machine receives the operation number and payload of each `command` and
     // `query`, and the node manages sessions for it. If true, the machine receives, unchanged,
-    // every operation of docs/PROTOCOL.md that the node does not handle itself, and manages its own
+    // every operation of docs/internals/PROTOCOL.md that the node does not handle itself, and manages its own
     // sessions. In that case `check` is required: it sets *writes and returns the reply's code
     // (negated for codes of 64 and above). `apply` and `query` also return a code, and each reply
     // is one msgpack object. `apply` receives entries of all types. digest, due_ms, status and

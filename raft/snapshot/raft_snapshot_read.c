@@ -16,7 +16,7 @@
 #include "transport/protocol/protocol_admin.h"
 
 enum {
-    CODE_NOT_FOUND = 2, // docs/PROTOCOL.md, 6
+    CODE_NOT_FOUND = 2, // docs/internals/PROTOCOL.md, 6
     CODE_REFUSED = 15,  // CLIENT_REQ_ERROR
 };
 

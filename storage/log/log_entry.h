@@ -38,7 +38,7 @@ typedef struct {
     uint64_t session_ack;     // lowest seq whose reply the client has not seen
     const uint8_t *payload;   // in the batch's blob
     uint32_t payload_bytes;   // 0 .. LOG_ENTRY_PAYLOAD_BYTES_MAX
-    uint16_t operation;       // number of the operation (docs/PROTOCOL.md)
+    uint16_t operation;       // number of the operation (docs/internals/PROTOCOL.md)
     uint8_t type;             // log_entry_type_t
     uint8_t proven;           // 1: the connection proved who `principal` is; 0: he only says so
 } log_entry_t;

@@ -1,7 +1,7 @@
 // fake_store - the few lines of a tree that tests of the client need.
 //
 // Keys are flat: a path is there or not, directories are what was made by mkdir. Answers have the
-// form docs/PROTOCOL.md gives them. Sessions keep their replies by number.
+// form docs/internals/PROTOCOL.md gives them. Sessions keep their replies by number.
 
 #ifndef FAKE_STORE_H
 #define FAKE_STORE_H

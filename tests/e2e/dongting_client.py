@@ -1,4 +1,4 @@
-"""A plain client for tests: what is sent and answered as docs/PROTOCOL.md has it. Applications take dtkv/client/python.
+"""A plain client for tests: what is sent and answered as docs/internals/PROTOCOL.md has it. Applications take dtkv/client/python.
 
 Needs pyzmq and msgpack. `Client` keeps many requests in flight over a DEALER socket; `ReqClient` asks
 one request at a time over a REQ socket; `Session` makes writes happen exactly once; `Lock` keeps others away, `Watch` hears

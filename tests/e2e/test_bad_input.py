@@ -99,7 +99,7 @@ CONFIG_CHANGES = (47, 48, 49)  # these may take a node its quorum, as they shoul
 
 
 def described_requests():
-    """Each request that docs/PROTOCOL.md shows, unpacked."""
+    """Each request that docs/internals/PROTOCOL.md shows, unpacked."""
     with open(os.path.join(lib.ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
         vectors = re.findall(r"kind: request\nhex:([0-9a-f\s]+)\nread:", page.read())
     unpacker = msgpack.Unpacker(raw=True, strict_map_key=False)
@@ -408,7 +408,7 @@ def test_clients_that_take_all_descriptors_first_do_not_keep_a_node_from_its_clu
 
 
 def peer_frame(sender, parts, cluster=1234, to=1):
-    """A frame as node `sender` would send it (docs/PEER_PROTOCOL.md): parts are (group, kind, term, body)."""
+    """A frame as node `sender` would send it (docs/internals/PEER_PROTOCOL.md): parts are (group, kind, term, body)."""
     frame = msgpack.packb([1, cluster, sender, to, 99, 1])
     for group, kind, term, body in parts:
         frame += msgpack.packb([group, kind, term, len(body)]) + body

@@ -18,7 +18,6 @@ def test_they_serve_and_leave_in_order(workspace: lib.Workspace) -> None:
             "dongting-client",
             "dongting-doc",
             "dongting-server",
-            "dongting",
             "libdongting-client0",
             "libdongting-dev",
             "libdongting-node0",
@@ -42,7 +41,7 @@ def test_they_serve_and_leave_in_order(workspace: lib.Workspace) -> None:
         bash -ec '. /usr/share/bash-completion/completions/dtctl; complete -p dtctl | grep -o "F .*"'
         pkg-config --modversion dongting-client dongting-engine dongting-node > /dev/null
         ldconfig -p | grep -c 'libdongting-.*\.so\.0 '
-        dpkg --remove dongting dongting-server > /dev/null
+        dpkg --remove dongting-server > /dev/null
         [ -e /etc/dongting/dtd.zpl ]
         dpkg --purge dongting-server > /dev/null
         [ ! -e /etc/dongting ]

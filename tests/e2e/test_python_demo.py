@@ -1,4 +1,4 @@
-"""The Python client, written from docs/PROTOCOL.md alone, against a real node."""
+"""The Python client, written from docs/internals/PROTOCOL.md alone, against a real node."""
 
 import os
 import re

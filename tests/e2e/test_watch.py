@@ -1,4 +1,4 @@
-"""Watches of real nodes, with the Python client written from docs/PROTOCOL.md."""
+"""Watches of real nodes, with the Python client written from docs/internals/PROTOCOL.md."""
 
 import threading
 

@@ -25,7 +25,7 @@ dt_test (test_dt_rpc SOURCES test_dt_rpc.c counter_machine.c LINK dt_node dt_cli
 dt_test (test_node_guest SOURCES test_node_guest.c counter_machine.c LINK dt_node PkgConfig::CZMQ)
 dt_test (test_dt_server SOURCES test_dt_server.c ../backup/fake_cluster.c LINK dt_node dt_client)
 
-# docs/SETTINGS.md is generated from the tables that this program prints.
+# docs/reference/SETTINGS.md is generated from the tables that this program prints.
 dt_program (settings_table SOURCES settings_table.c LINK dt_node)
 add_dependencies (e2e_programs settings_table)
 add_test (NAME reference_settings

@@ -84,8 +84,6 @@ for page in man8/dtd.8 man8/dtutl.8 man1/dtbench.1 man1/dtctl.1; do
     grep -q '^\.SH DESCRIPTION' "$place/usr/share/man/$page"
 done
 grep -q '^\.SS put' "$place/usr/share/man/man1/dtctl.1"
-for page in README.md docs/PROTOCOL.md docs/OPERATIONS.md docs/INSTALL.md demos/embedded/embedded.c demos/queue/queue_machine.c; do
+for page in README.md docs/internals/PROTOCOL.md docs/operate/INSTALL.md demos/embedded/embedded.c demos/queue/queue_machine.c; do
     [ -s "$place/usr/share/doc/dongting/$page" ]
 done
-# Each of the 46 former names leads to a page.
-[ "$(find "$place/usr/share/doc/dongting/docs" -maxdepth 1 -type l -xtype f | wc -l)" -eq 46 ]

@@ -22,7 +22,7 @@ from helpers.console import JSON, Http
 
 PATH = os.path.join(release.HERE, f"surface-{release.VERSION}.txt")
 
-# Tables of docs/PROTOCOL.md that give numbers to names, by their first two headings.
+# Tables of docs/internals/PROTOCOL.md that give numbers to names, by their first two headings.
 PROTOCOL = (
     ("number", "operation"),
     ("bit", "name"),

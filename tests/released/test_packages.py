@@ -44,7 +44,7 @@ def test_an_upgrade_keeps_data_configuration_and_libraries(workspace: lib.Worksp
         pkg-config --exists dongting-client dongting-node
         tail -n 1 /etc/dongting/dtd.zpl
         serve dtctl get key; echo
-        dpkg-query --show --showformat '${db:Status-Status} ${Version}\n' $(cd /mnt/old; ls *.deb | sed 's/_.*//') | sort -u
+        dpkg-query --show --showformat '${db:Status-Status} ${Version}\n' $(cd /mnt/new; ls *.deb | sed 's/_.*//') | sort -u
     """,
     )
     version = os.path.basename(today["dongting-server"]).split("_")[1]

@@ -1,4 +1,4 @@
-// Frames between nodes: docs/PEER_PROTOCOL.md against the codec, and bytes that lie.
+// Frames between nodes: docs/internals/PEER_PROTOCOL.md against the codec, and bytes that lie.
 
 #include <check.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// Every number and name in the tables of docs/PROTOCOL.md is the code's, and the other way round.
+// Every number and name in the tables of docs/internals/PROTOCOL.md is the code's, and the other way round.
 
 #include <check.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-// Every test vector of docs/PROTOCOL.md against the codec: what it says is what is read, and what
+// Every test vector of docs/internals/PROTOCOL.md against the codec: what it says is what is read, and what
 // is written from what was read are the same bytes.
 
 #include <check.h>

@@ -23,7 +23,7 @@
 
 enum { WATCH_JUDGE_PATH_MAX = 64 };
 
-// A watch as it is asked for (docs/PROTOCOL.md, "Watches").
+// A watch as it is asked for (docs/internals/PROTOCOL.md, "Watches").
 typedef struct {
     uint32_t id; // never used again for another watch of the same stream
     char path[WATCH_JUDGE_PATH_MAX];

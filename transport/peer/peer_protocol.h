@@ -1,7 +1,7 @@
 // peer_protocol - frames between nodes, written and read. Pure.
 //
 // A frame is one msgpack header and any number of parts behind each other; a part is a msgpack
-// header and the raw bytes of its body. docs/PEER_PROTOCOL.md has the grammar, the numbers and test
+// header and the raw bytes of its body. docs/internals/PEER_PROTOCOL.md has the grammar, the numbers and test
 // vectors. Reading allocates nothing, believes no length it has not checked against the bytes left
 // [MP-1], and returns slices of the frame.
 

@@ -1,6 +1,6 @@
 // protocol - flags, keys and limits of the client protocol, each in one table.
 //
-// docs/PROTOCOL.md says what they mean; a test compares the two. All tables are append-only:
+// docs/internals/PROTOCOL.md says what they mean; a test compares the two. All tables are append-only:
 // numbers are never reused. Operations stand in protocol_operation.h.
 
 #ifndef PROTOCOL_H

@@ -16,7 +16,7 @@
 #include "dtkv/client/wire/client_work_body.h"
 #include "transport/protocol/msgpack_writer.h"
 
-// Kinds of conditions, docs/PROTOCOL.md section 4.
+// Kinds of conditions, docs/internals/PROTOCOL.md section 4.
 enum {
     IF_EXISTS = 0,
     IF_ABSENT = 1,

@@ -2,7 +2,7 @@
 // which they came.
 //
 // A contender is a value node with flags LOCK and TEMPORARY, owned by its session, named by the
-// entry that queued it; what its value holds says docs/PROTOCOL.md section 4. Those that hold stand
+// entry that queued it; what its value holds says docs/internals/PROTOCOL.md section 4. Those that hold stand
 // before those that wait. Its lifetime is how long it may wait, or its lease.
 //
 // A lock has no contender if a quota on its own path has refused the first one. Such a lock is free.

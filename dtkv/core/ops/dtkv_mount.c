@@ -1,7 +1,7 @@
 // mount, unmount: a subtree begins to live in another group, or in this one again.
 //
 // Neither knows of the other group: whoever mounts makes the directory there first, and before an
-// unmount it is mounted away there (docs/PROTOCOL.md, "Mount points"). Both are done again without
+// unmount it is mounted away there (docs/internals/PROTOCOL.md, "Mount points"). Both are done again without
 // harm.
 
 #include <inttypes.h>

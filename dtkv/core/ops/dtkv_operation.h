@@ -1,4 +1,4 @@
-// dtkv_operation - the operations of the store and what they take (docs/PROTOCOL.md section 4).
+// dtkv_operation - the operations of the store and what they take (docs/internals/PROTOCOL.md section 4).
 
 #ifndef DTKV_OPERATION_H
 #define DTKV_OPERATION_H

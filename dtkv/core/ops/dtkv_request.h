@@ -125,7 +125,7 @@ typedef struct {
     msgpack_slice_t cargo; // The keys that arrive.
 } dtkv_piece_t;
 
-// What the operation does not have is zero. docs/PROTOCOL.md explains the arguments.
+// What the operation does not have is zero. docs/internals/PROTOCOL.md explains the arguments.
 typedef struct {
     dtkv_path_t path;
     msgpack_slice_t value;  // That it would store, which may also be a checkpoint or a reason.

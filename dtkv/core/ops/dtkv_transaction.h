@@ -1,5 +1,5 @@
 // dtkv_transaction - the form of a transaction's body: conditions, and the operations of two
-// branches (docs/PROTOCOL.md section 4).
+// branches (docs/internals/PROTOCOL.md section 4).
 //
 // One of the operations may be a transaction itself, whose body is then a bin: so nesting costs no
 // depth of msgpack. What is not of the form is refused as a whole; operations with a wrong path or

@@ -1,4 +1,4 @@
-// dtkv_session - sessions: each write of a client carried out exactly once (docs/PROTOCOL.md
+// dtkv_session - sessions: each write of a client carried out exactly once (docs/internals/PROTOCOL.md
 // section 5) [RAFT-32].
 //
 // A session's id is the index of the entry that opened it, or one that the client chose, which is

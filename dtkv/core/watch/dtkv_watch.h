@@ -1,5 +1,5 @@
 // dtkv_watch - watches of a store: who wants to hear of what, and what is sent to whom
-// (docs/PROTOCOL.md, section "Watches").
+// (docs/internals/PROTOCOL.md, section "Watches").
 //
 // A stream is a request that is answered many times; it belongs to the client that opened it and
 // holds watches. Nothing is copied for a watcher until it is sent: a stream keeps positions in the
