@@ -504,34 +504,6 @@ class Words(unittest.TestCase):
             )
 
 
-class KeepTtl(unittest.TestCase):
-    PUT = do.put("x", "2", keep_ttl=True, ttl=900, owned=True)
-    TEMPORARY = [0, 7, [4, b"1", [5]]]
-
-    def sent(self, level: int, found: Answer) -> List[Asked]:
-        answers = {do.STATUS: [0, 0, {"level": level}], do.GET: found}
-        world = World("a", answer=lambda asked: answers.get(asked.operation, [0, 9, None]))
-        self.assertEqual([world.do(self.PUT), world.do(self.PUT)], [9, 9])
-        return world.asked
-
-    def test_level_11_needs_no_read(self) -> None:
-        sent = [asked.operation for asked in self.sent(11, self.TEMPORARY)]
-        self.assertEqual(sent, [do.STATUS, do.PUT_TEMP, do.PUT_TEMP])
-
-    def test_below_that_level_only_the_key_that_was_read_gets_a_plain_put(self) -> None:
-        conditions, (then,), (otherwise,) = self.sent(10, self.TEMPORARY)[-1].body
-        self.assertEqual(conditions, [[7, b"x", 5]])
-        self.assertEqual(then, [do.PUT, [b"x", b"2", do.PARENTS | do.KEEP_TTL]])
-        self.assertEqual(otherwise, [do.PUT_TEMP, self.PUT.body])
-
-    def test_a_key_that_is_permanent_missing_or_unreadable_is_left_to_the_node(self) -> None:
-        for found in ([0, 7, [0, b"1", [5]]], [2, 7, None], [dongting.Denied.code, 0, None]):
-            self.assertEqual(self.sent(10, found)[-1].operation, do.PUT_TEMP)
-
-    def test_a_read_that_times_out_renews_nothing(self) -> None:
-        self.assertRaises(dongting.Timeout, self.sent, 10, None)
-
-
 class UnreadItems(unittest.TestCase):
     READ = do.transaction([], [do.get_many(["a", "b", "c"])])
     BODY = (True, [[0, [[0, [0, b"1"]], [2, None], [30, None]]]])

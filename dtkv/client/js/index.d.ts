@@ -78,8 +78,7 @@ export interface PutOptions extends WriteOptions {
   takeOver?: boolean;
   /**
    * Replace only the value of a temporary key, without restarting its time to live. If the key has expired, `put`
-   * creates a new one, to which `ttl` and `owned` apply. With one of those, `put` refuses a permanent key, and a group
-   * below feature level 11 renews an existing key.
+   * creates a new one, to which `ttl` and `owned` apply. With one of those, `put` refuses a permanent key.
    */
   keepTtl?: boolean;
   /** Allow the write to make a temporary key permanent, or a permanent key temporary. */

@@ -12,7 +12,6 @@
  * @property {boolean} [plain] a write that no session makes happen once
  * @property {import('./job.js').Job[]} [jobs] that it may settle
  * @property {unknown[]} [guards] the values of its options `guard`, which are for the whole request
- * @property {boolean} [keepsTtl] it has a put with both `keepTtl` and a lifetime
  * @property {boolean} [attaches] it names a session by id, so it goes to that session's group
  * @property {number} [also] a code that is no failure
  * @property {(body: any) => { items: any[][], paths: unknown[] }} [parts] of a reply to many

@@ -249,7 +249,6 @@ export function put(path, bytes, options = {}) {
   if (temporary) {
     operation.number = protocol.PUT_TEMP;
     operation.body.splice(2, 0, ttl ?? 0);
-    if (options.keepTtl && !options.convert && !sequential) operation.keepsTtl = true;
   } else if (session !== undefined) {
     operation.number = protocol.PUT_ATTACHED;
     operation.body.splice(2, 0, session);
@@ -669,7 +668,6 @@ export function transaction(branches, options = {}) {
     write,
     jobs: all.flatMap(({ jobs }) => jobs ?? []),
     guards: all.flatMap(({ guards }) => guards ?? []),
-    ...(all.some(({ keepsTtl }) => keepsTtl) && { keepsTtl: true }),
     ...(all.some(({ attaches }) => attaches) && { attaches: true }),
     /** @type {Operation<any>['parts']} */
     parts: ([succeeded, items]) => ({ items, paths: branch(succeeded).map(({ body }) => body[0]) }),

@@ -9,7 +9,7 @@ import { encode, exact, toBytes, toText } from './wire.js';
 /** @import { Core } from './core.js' */
 /** @import { Parts } from './watch_cursor.js' */
 /** @import { Operation } from './operation.js' */
-/** @typedef {{ path?: Uint8Array, group?: number, ticket?: Uint8Array }} Part without a ticket, as nodes up to 0.3.0 know it */
+/** @typedef {{ path?: Uint8Array, group?: number, ticket: Uint8Array }} Part */
 /** @typedef {{ body: any[], show: (items: any[]) => any[] }} Page `show` makes items what users see */
 /** @typedef {(part: Part, after?: Uint8Array) => Promise<Page>} Ask */
 
@@ -29,7 +29,7 @@ export function diffPart({ read, ...whole }, { path, group, ticket }) {
   const body = path ? [path, 0, 0, ...whole.body.slice(3)] : whole.body;
   return {
     ...whole,
-    body: ticket ? [...body, ticket] : body,
+    body: [...body, ticket],
     group,
     read: (reply, code, index, encoding) => ({
       body: reply,
@@ -128,13 +128,8 @@ async function steady(ask, start, warn) {
  * @returns {AsyncGenerator<any[]>}
  */
 export async function* diffPages(ask, warn) {
-  /** @type {Part} */ let part = { ticket: new Uint8Array() };
   for (let /** @type {Uint8Array | null | undefined} */ after = undefined; after !== null;) {
-    /** @type {Page} */
-    const page = await ask(part, after).catch((error) => {
-      if (error?.number !== codes.CLIENT_REQ_ERROR || !part.ticket) throw error;
-      return ask((part = {}), after ?? undefined);
-    });
+    /** @type {Page} */ const page = await ask({ ticket: new Uint8Array() }, after);
     const [items, next, referrals = []] = page.body;
     yield page.show(referrals.length ? await steady(ask, after, warn) : items);
     after = referrals.length ? null : next;

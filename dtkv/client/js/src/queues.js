@@ -21,7 +21,7 @@ const SETTINGS = [...BASIC, ...FLOW];
 
 const OLDEST_WAITING = 2 ** 53 - 1; // In the place of an offset.
 
-/** The later settings need feature level 11, so they are sent only if one is given. @param {any} options */
+/** The later settings are sent only if one is given. @param {any} options */
 const settingsOf = (options) =>
   settings(options, FLOW.some((name) => options[name] !== undefined) ? SETTINGS : BASIC);
 

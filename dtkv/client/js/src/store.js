@@ -8,7 +8,6 @@ import { refusal } from './core.js';
 import { isTypesKey } from './document.js';
 import { DongtingError, codes } from './errors.js';
 import { Job, ack } from './job.js';
-import { KeepTtl } from './keep_ttl.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import { Mirror } from './mirror.js';
@@ -146,7 +145,6 @@ export class Store extends WithMethods {
   #encoding;
   #timeout;
   #ttl;
-  #keepTtl;
   /** @type {Starts} */ #starts;
   /** @type {import('./publisher.js').Publishers} */
   #publishers = { unsettled: new Set(), closing: false };
@@ -178,7 +176,6 @@ export class Store extends WithMethods {
     const lost = () => setImmediate(() => this.emit('lost'));
     this.#client = new Client(addresses, { keys, group, ttl, lost });
     this.#starts = new Starts(this.#client);
-    this.#keepTtl = new KeepTtl(this.#client);
     const run = this.#run.bind(this);
     const renewer = new Renewer(this.#client, { addresses, group, ttl }, keys);
     this.#workplace = {
@@ -259,7 +256,6 @@ export class Store extends WithMethods {
         throw refusal(reply, op.blamed(operation, reply));
       }
       jobs?.forEach((job) => Job.note(job));
-      if (operation.keepsTtl) await this.#keepTtl.check(paths, timeout, signal);
       return read(reply.body, code, index, encoding);
     } catch (error) {
       jobs?.forEach((job) => Job.note(job, error));
@@ -619,7 +615,7 @@ export class Store extends WithMethods {
       const oldestAge = await this.#run(() => queues.oldestAge(path, consumer), arguments, 2);
       return { ...queue, oldestAge };
     } catch (error) {
-      // The node is of version 0.3.0, or the message is damaged.
+      // The queue is gone, or the message is damaged.
       if (hasCode(error, codes.NOT_FOUND, codes.CORRUPT)) return queue;
       throw error;
     }

@@ -83,7 +83,6 @@ export class Subtree {
       : [this.path, {}];
     const watch = new Watch(this.#core, path, { initial: true, ...options }, this.#wake);
     watch.notify = this.#wake;
-    watch.needsMounts = true;
     return watch;
   }
 

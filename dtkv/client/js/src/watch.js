@@ -38,7 +38,6 @@ export class Watch {
   over = false;
   notify = () => {}; // called after a push or the loss of a stream, even if there is nothing to take
   served = false; // nodes have taken it on
-  needsMounts = false; // set by a mirror: also old nodes must serve the mounted subtrees
   #warning = ''; // the last one that was logged
   /** @type {Map<Lane, Stream>} */ #streams = new Map();
   /** @type {number | undefined} */ #index; // everything up to here was dealt with

@@ -2,17 +2,15 @@
 //
 // It continues after the last index of which everything has come, whole entries only, at another node if need be.
 //
-// A node that does not know the option `parts`, or is not sent it, ends the stream when the subtree moves, with an
-// index at which the new group continues. The stream is then arriving: it follows every MOVED, keeping its index, until
-// a group accepts it.
+// A node that is not sent the option `parts` ends the stream when the subtree moves, with an index at which the new
+// group continues. The stream is then arriving: it follows every MOVED, keeping its index, until a group accepts it.
 
 import { DongtingError, codes } from './errors.js';
 import { refusal } from './core.js';
 import { movePause } from './places.js';
 import * as protocol from './protocol.js';
 import { NO_PERMISSION } from './reasons.js';
-import { OldNode, leadsAway } from './watch_old_node.js';
-import { encode, exact, toBytes, toText } from './wire.js';
+import { encode, exact, toText } from './wire.js';
 
 /** @import { Call, Core, Request } from './core.js' */
 /** @import { Link } from './nodes.js' */
@@ -34,10 +32,6 @@ const WITH_EVENTS = [protocol.CHANGES, protocol.CHANGES_MORE, protocol.STATE]; /
 const SETTLING = [protocol.CHANGES, protocol.PROGRESS, protocol.CUT_OFF];
 const STALE = new Map([[5, 2]]);
 const TIE = 3; // in the place of an item's operation
-
-const TOO_OLD =
-  'leaves out a subtree that is mounted below the path, because the nodes are too old to include it; ' +
-  'upgrade them, or watch each mount point separately';
 
 /** @param {any[][]} parts @returns {News[]} */
 const newsOf = (parts) =>
@@ -68,8 +62,6 @@ export class Stream {
   #watch;
   #over = false;
   #isLost; // no node serves it, and not just because of a move
-  #isBlind = false; // the node ignores the parts, and the watch covers a whole subtree
-  /** @type {OldNode | undefined} */ #old = undefined; // it serves the parts at such a node
   #after; // everything up to here has come
   #state; // is to come
   /** @type {any[]} */ #held = []; // more of their entry is to come
@@ -140,10 +132,9 @@ export class Stream {
     this.core.submit({ ...request, timeout: OPEN_MS, patient: true, done });
   }
 
-  /** @param {Link} [oldLink] to a node that is known to ignore the parts */
-  open(oldLink) {
+  open() {
     const ups = this.core.nodes.ups();
-    const link = oldLink ?? (this.#host?.up ? this.#host : ups[this.#turn++ % ups.length]);
+    const link = this.#host?.up ? this.#host : ups[this.#turn++ % ups.length];
     this.#host = undefined;
     if (this.#over) return;
     if (this.core.closed) {
@@ -163,7 +154,6 @@ export class Stream {
     this.#id = this.#seq = this.#acked = this.#cut = this.#mute = 0;
     this.#isAdded = false;
     this.#held = [];
-    this.#old = oldLink && new OldNode(this.#watch, this.lane, this.#after);
     /** @type {Call} */
     const stream = this.core.submit({
       operation: protocol.WATCH_OPEN,
@@ -263,7 +253,7 @@ export class Stream {
     ];
     if (this.#state) options.push([4, true]);
     else if (this.#after !== undefined) options.push([3, this.#after]);
-    const watches = this.#old?.watches() ?? [[1, this.path, new Map(options), ...bounds]];
+    const watches = [[1, this.path, new Map(options), ...bounds]];
     this.#ask(protocol.WATCH_ADD, [this.#id, watches], link, (error, reply) => {
       if (this.#stream !== stream || this.#over) return;
       if (reply && FINAL.includes(reply.code)) this.#fail(refusal(reply, this.path));
@@ -275,69 +265,21 @@ export class Stream {
   /** @param {Call} stream @param {Reply} reply */
   #added(stream, { body, index, message }) {
     this.#isRemembered = false;
-    const [, code, , ...more] = body.find((/** @type {any[]} */ item) => item[1]) ?? body[0];
-    const { moves, depth, merge, needsMounts } = this.#watch;
-    const ignoresParts = !this.#old && !moves && more.length < 2;
+    const [, code, , ...more] = body[0];
     if (code === codes.TOO_MANY_WATCHES) this.#fail(new DongtingError(code, message || this.path));
     else if (code === codes.LAGGED) this.#watch.miss('moved');
-    else if (code === codes.MOVED && this.#old) {
-      if (merge.phase === 'live') this.#watch.miss('moved');
-      else this.#refuse(stream, codes.BUSY, {});
-    } else if (code) this.#refuse(stream, code, { mount: more[0], group: more[1] });
-    else if (ignoresParts && merge.parts.size > 1) this.#openAtOldNode(stream);
+    else if (code) this.#refuse(stream, code, { mount: more[0], group: more[1] });
     else if (!this.#state && index < (this.#after ?? 0)) {
       // The store has not come so far: it was restored, or that is another one's index.
       this.#watch.miss('future');
     } else {
       this.#isAdded = true;
-      // Another lane may wait to hear how far this one is.
-      if (this.#old) {
-        this.#ask(protocol.WATCH_ADD, [this.#id, []], /** @type {Link} */ (stream.link), () => {});
-      } else if (ignoresParts && needsMounts) {
-        this.#old = new OldNode(this.#watch, this.lane, this.#after);
-      }
-      const isLoading = Boolean(this.#old?.statesLeft);
-      if (!this.#state && !isLoading) this.#after ??= index;
+      if (!this.#state) this.#after ??= index;
       this.#origin = this.#group;
       this.#arriving = this.#warned = this.#isLost = false;
       this.#hops = this.#limited = this.#failures = 0;
-      this.#isBlind = ignoresParts && depth === 2 && !this.#old;
-      if (this.#isBlind && !this.#state) this.#lookForMounts(stream);
-      const group = more[0] ?? (this.#old ? this.#group : 0);
-      if (!isLoading) {
-        this.#watch.opened(this.lane, group, index, newsOf(more[1] ?? []), this.#state);
-      }
+      this.#watch.opened(this.lane, more[0] ?? 0, index, newsOf(more[1] ?? []), this.#state);
     }
-  }
-
-  /** Ask a node that ignores the parts whether the watch misses a subtree. A state shows that by itself. @param {Call} stream */
-  #lookForMounts(stream) {
-    const [from = '', to = null] = /** @type {any[]} */ (this.#watch.bounds);
-    const compare = (/** @type {string} */ name, /** @type {any} */ end) =>
-      toBytes(name).compare(typeof end === 'string' ? toBytes(end) : end);
-    const body = [this.path, protocol.MOUNTS_ONLY | protocol.RECURSIVE];
-    this.#ask(protocol.LIST, body, /** @type {Link} */ (stream.link), (error, reply) => {
-      if (this.#stream !== stream || this.#over || reply?.code !== 0) return;
-      const isMissed = (/** @type {any[]} */ [path, node]) => {
-        const [child] = toText(path).split('.');
-        return (
-          leadsAway(node) && compare(child, from) >= 0 && (to === null || compare(child, to) < 0)
-        );
-      };
-      if (reply.body[0].some(isMissed)) this.#watch.warn(TOO_OLD);
-    });
-  }
-
-  /** Replace a stream whose node has ignored the parts. @param {Call} stream */
-  #openAtOldNode(stream) {
-    const link = /** @type {Link} */ (stream.link);
-    if (this.lane.group && this.lane.group !== this.#group) {
-      this.#watch.miss('moved');
-      return;
-    }
-    this.#ask(protocol.WATCH_REMOVE, [this.#id, null], link, () => {});
-    this.open(link);
-    this.core.settle(stream, new DongtingError(codes.STOPPING));
   }
 
   /**
@@ -437,10 +379,8 @@ export class Stream {
     if (kind === protocol.ENDED) {
       const [, code, index, mount, group, complete] = items[0];
       const resume = complete === 1 ? exact(index) : undefined;
-      const hasLostPart = this.#old && code === codes.MOVED && this.#watch.merge.parts.size > 1;
-      if (hasLostPart || (code === codes.LAGGED && mount === codes.MOVED)) {
-        this.#watch.miss('moved');
-      } else this.#refuse(stream, code, { mount, group, resume });
+      if (code === codes.LAGGED && mount === codes.MOVED) this.#watch.miss('moved');
+      else this.#refuse(stream, code, { mount, group, resume });
       return;
     }
     this.#read(kind, items, reply.index, stop ? stopOf(stop) : undefined);
@@ -453,7 +393,7 @@ export class Stream {
 
   /** @param {number} kind @param {any[]} items @param {number} index @param {Stop} [stop] */
   #read(kind, items, index, stop) {
-    const { lane, path: top } = this;
+    const { lane } = this;
     const { merge } = this.#watch;
     if (kind === protocol.ANEW) {
       // The node has lost changes to the state that it was sending.
@@ -464,52 +404,21 @@ export class Stream {
     for (const item of WITH_EVENTS.includes(kind) ? items : []) {
       this.#held.push(eventOf(item, kind === protocol.STATE));
     }
-    const old = this.#old;
-    if (old?.statesLeft) {
-      old.keep(this.#held.splice(0));
-      if (kind === protocol.STATE_END) old.statesLeft -= items.length;
-      if (!old.statesLeft) this.#endOldState(old, index);
-      return;
-    }
     if (kind === protocol.STATE_END) {
-      this.#endState(index);
+      this.#state = false;
+      this.#after = index;
+      merge.add(lane, 'end', [], index);
       return;
     }
     if (kind === protocol.CHANGES_MORE) return;
     const events = this.#held;
     this.#held = [];
-    if (this.#isBlind && events.some(({ path, node }) => leadsAway(node) && path !== top)) {
-      this.#watch.warn(TOO_OLD);
-    }
-    if (old && events.some((event) => old.changesMounts(event))) this.#watch.miss('moved');
-    else if (!this.#state) {
+    if (!this.#state) {
       this.#refused = 0;
       this.#origin = this.#group;
       this.#after = Math.max(index, this.#after ?? 0);
       merge.add(lane, 'writes', events, this.#after, stop);
       if (stop) this.close();
     } else if (events.length) merge.add(lane, 'state', events);
-  }
-
-  /** @param {number} index */
-  #endState(index) {
-    this.#state = false;
-    this.#after = index;
-    this.#watch.merge.add(this.lane, 'end', [], index);
-  }
-
-  /** Only now is it known which parts are below the lane. @param {OldNode} old @param {number} index */
-  #endOldState(old, index) {
-    const [news, state] = [old.news(), old.takeState()];
-    if (!news) {
-      this.#watch.miss('moved');
-      return;
-    }
-    this.#watch.opened(this.lane, this.#group, index, news, this.#state);
-    if (this.#state) {
-      this.#watch.merge.add(this.lane, 'state', state);
-      this.#endState(index);
-    }
-    this.#after = index;
   }
 }

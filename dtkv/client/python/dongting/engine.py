@@ -15,7 +15,7 @@ from typing import (
     TypeVar,
 )
 
-from . import codes, keep_ttl, operations, past, reasons
+from . import codes, operations, past, reasons
 from .arguments import Duration, to_ms, to_number, to_seconds
 from .call import PASSING, Call, is_outage
 from .endpoints import to_address
@@ -86,7 +86,6 @@ class Engine:
         self.takes: Set[Take] = set()  # those of workers that have not ended
         self._sessions: Dict[Tuple[int, int], Session] = {}  # by group and lane
         self.watches: Set[Watch] = set()  # those that have not ended
-        self._keep_ttl = keep_ttl.KeepTtl(self)
         self._gate = Gate(self.kernel, UNDER_WAY)
         self._naps: Set[Promise[None]] = set()
         self._lanes: Dict[bytes, Set[int]] = {}  # by path of a lock: those taken
@@ -200,8 +199,6 @@ class Engine:
             why = f"because {UNDER_WAY} other requests are in flight"
             raise error_of(codes.TIMEOUT, f"the request was not sent in time, {why}")
         try:
-            if keep_ttl.is_asked(request):
-                request = await self._keep_ttl.adapt(request, deadline)
             if self.kernel.now != began:
                 options = options._replace(timeout=deadline - self.kernel.now)
             return await self._do(request, options)

@@ -111,7 +111,7 @@ class Mirror:
         # The key's type is in the key's own group, so the mount points beside it do not matter.
         path, depth = (self._document.parent, 1) if self._watches_parent else (self.path, 2)
         self._watch = Writes(self._engine, path, initial=True, depth=depth, moves=depth == 1)
-        self._watch.notify, self._watch.needs_mounts = self._wake, True
+        self._watch.notify = self._wake
 
     def _replace_watch(self, untyped: bool = False) -> None:
         """Change between the mirror's own path and the directory above it."""

@@ -644,7 +644,7 @@ def put(
         change the key, and a put without `session` detaches it. Raises NotFound if the session has ended.
     keep_ttl: if the key exists, change only its value. ttl, owned and session then apply only to a new key.
         Without one of them, a key that has expired raises NotFound.
-        With ttl or owned, a permanent key raises NotTempNode. In a transaction, this needs feature level 11.
+        With ttl or owned, a permanent key raises NotTempNode.
     convert: allow the write to make a permanent key temporary, or a temporary key permanent.
     parents: create missing parent directories.
     """

@@ -47,7 +47,7 @@ def _flow(
     rate_per_key: Optional[int],
     rate_per_key_period: Optional[Duration],
 ) -> List[Optional[int]]:
-    """These settings need feature level 11, so they are sent only if one is given."""
+    """These settings are sent only if one is given."""
     settings = [
         None if fair is None else int(to_flag("fair", fair)),
         None if jitter_percent is None else to_number("jitter_percent", jitter_percent),
@@ -164,7 +164,7 @@ async def queue_get(engine: Engine, options: Options, path: Path, consumer: Text
     try:
         request = raw(do.TAKE_READ, [key, 0, OLDEST_WAITING], reads=True)
         now_ms, _, messages = (await engine.do(request, options)).body[2:5]
-    except (NotFound, Corrupt):  # The node is of version 0.3.0, or the message is damaged.
+    except (NotFound, Corrupt):  # The queue is gone, or the message is damaged.
         return found.queue
     found.queue.oldest_age = max(0, now_ms - messages[0][0]) / 1000 if messages else 0.0
     return found.queue

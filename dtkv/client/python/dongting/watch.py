@@ -101,7 +101,6 @@ class Watch:
         )  # None: none is coming, or it is given as it comes
         self._position = self._reached()  # after all of `changes`
         self._before: Dict[int, Optional[Position]] = {}  # by the id of each of `changes`
-        self.needs_mounts: bool = False  # set by a mirror: old nodes must serve them too
         self._warning = ""  # the last one that was logged
         self._over = False
         self._error: Optional[DongtingError] = None  # why

@@ -3,9 +3,8 @@
 It continues after the last index of which everything has come, at another node if need be. A log entry may come in
 pieces, which are collected and queued together.
 
-A node that does not know the option `parts`, or is not sent it, ends the stream when the subtree moves, with an index
-at which the new group continues. The stream is then arriving: it follows every MOVED, keeping its index, until a group
-accepts it.
+A node that is not sent the option `parts` ends the stream when the subtree moves, with an index at which the new group
+continues. The stream is then arriving: it follows every MOVED, keeping its index, until a group accepts it.
 """
 
 from collections import deque
@@ -19,8 +18,7 @@ from .operations import Node, Reply, to_node, to_path, to_text
 from .places import move_pause
 from .reasons import NO_PERMISSION
 from .watch_gather import Settled, Tie
-from .watch_merge import LIVE, STATE, STATE_END, WRITES, Lane
-from .watch_old_node import OldNode, leads_away
+from .watch_merge import STATE, STATE_END, WRITES, Lane
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -40,11 +38,6 @@ HOPS_QUIET = 30  # about a second; then the stream counts as lost
 AWAY_AFTER = 3  # failures in a row, after which other lanes need not wait for this one
 GONE_AFTER = 8  # answers that the group does not exist, beyond one from each node
 TIE = 3  # in the place of an item's operation
-TOO_OLD = (
-    "leaves out a subtree that is mounted below the path, because the nodes are too old to include it; "
-    "upgrade them, or watch each mount point separately"
-)
-MOUNTS_CHANGED = Reply(codes.LAGGED, 0, [codes.MOVED], {})
 
 # No other node would serve the watch.
 FINAL = (
@@ -246,7 +239,7 @@ class Stream:
         elif self._reached is not None and not self._arriving:
             self._watch.miss("moved")  # indexes of the old group mean nothing there
 
-    async def _follow(self, link: Link, old: Optional[OldNode] = None) -> Optional[Reply]:
+    async def _follow(self, link: Link) -> Optional[Reply]:
         """Take what one node tells. Returns its refusal; None: it is gone or silent."""
         if not self._watch.meet(link.cluster):
             return None
@@ -264,50 +257,28 @@ class Stream:
                 return opened and opened._replace(body=None)
             stream = opened.body[1]
             link.has_watched = True
-            options = self._options()
-            watches = old.watches() if old else [[1, self._path, options, *self._watch.ends]]
+            watches = [[1, self._path, self._options(), *self._watch.ends]]
             added, seq = await self._add(link, inbox, [stream, watches])
             if added is None or added.code:
                 return added and added._replace(body=None)
             self._is_remembered = False
-            code, *more = max(added.body, key=lambda item: bool(item[1]))[1:]
-            if old and code == codes.MOVED:
-                is_live = self._watch.merge.phase == LIVE
-                return MOUNTS_CHANGED if is_live else Reply(codes.BUSY, 0, [], {})
+            code, *more = added.body[0][1:]
             if code:
                 where = [codes.MOVED] if code == codes.LAGGED else more[1:3]
                 return Reply(code, 0, where, added.extras)
-            is_blind = (
-                not old and 10 in options and len(more) < 3
-            )  # The node has ignored the parts.
-            if is_blind and len(self._watch.merge.parts) > 1:
-                if self.lane.group not in (0, self.group):
-                    return MOUNTS_CHANGED
-                link.streams.pop(number)
-                links.post(link, do.WATCH_REMOVE, [stream, None], self.group, ANSWER_S)
-                stream = 0
-                return await self._follow(link, OldNode(self._watch, self.lane, self._reached))
-            if old:  # Another lane may wait to hear how far this one is.
-                links.post(link, do.WATCH_ADD, [stream, []], self.group, ANSWER_S)
-            elif is_blind and self._watch.needs_mounts:
-                old = OldNode(self._watch, self.lane, self._reached)
-            elif is_blind and await self._has_mounts(link):
-                self._watch.warn(TOO_OLD)
             self._refusals, self._trouble = 0, ""
             if not self._wants_state and added.at < (self._reached or 0):
                 # The store has not come so far: it was restored, or that is another one's index.
                 self._watch.miss("future")
                 return None
-            is_loading = old is not None and old.states_left > 0
-            if self._reached is None and not self._wants_state and not is_loading:
+            if self._reached is None and not self._wants_state:
                 self._reached = added.at
             self._arriving, self._origin, self._hops = False, self.group, 0
             self._stream, self.is_lost = [link, stream, seq, 0], False
-            group, news = more[1:3] or (self.group if old else 0, [])
-            if not is_loading:
-                self._watch.opened(self.lane, group, added.at, news, self._wants_state)
+            group, news = more[1:3] or (0, [])
+            self._watch.opened(self.lane, group, added.at, news, self._wants_state)
             beat = self._engine.kernel.background(self._beat(link, stream, inbox))
-            return await self._listen(inbox, old, is_blind and options[1] == 2, added.at)
+            return await self._listen(inbox, added.at)
         finally:
             link.streams.pop(number, None)
             if beat:
@@ -360,23 +331,6 @@ class Stream:
             options[3] = self._reached
         return options
 
-    async def _has_mounts(self, link: Link) -> bool:
-        """Ask a node that ignores the parts whether the watch would miss a subtree. A state shows that by itself."""
-        if self._wants_state or self._watch.options[1] < 2:
-            return False
-        body = [self._path, do.MOUNTS_ONLY | do.RECURSIVE]
-        listed = await self._engine.links.ask(link, do.LIST, body, self.group, OPEN_S)
-        low, high = self._watch.ends or (None, None)
-        for name, node in listed.body[0] if listed and not listed.code and listed.body else ():
-            child = to_path(name).partition(b".")[0]
-            if (
-                leads_away(to_node(name, node))
-                and (low or b"") <= child
-                and (high is None or child < high)
-            ):
-                return True
-        return False
-
     async def _beat(self, link: Link, stream: int, inbox: Inbox) -> None:
         """Notice a node that is silent or cut off from its leader, and the loss of its last pushes."""
         mute, before = 0, 0
@@ -393,9 +347,7 @@ class Stream:
             if reply is None or reply.code or mute >= MUTE_BEATS:
                 inbox.put(None)
 
-    async def _listen(
-        self, inbox: Inbox, old: Optional[OldNode], is_blind: bool, horizon: int
-    ) -> Optional[Reply]:
+    async def _listen(self, inbox: Inbox, horizon: int) -> Optional[Reply]:
         """Take push after push."""
         watch = self._watch
         held: List[Any] = []  # of an entry of which more is to come
@@ -409,8 +361,6 @@ class Stream:
             self._stream[2] = seq
             if kind == do.ENDED:
                 _, code, resume, *where = items[0]
-                if old and code == codes.MOVED and len(watch.merge.parts) > 1:
-                    return MOUNTS_CHANGED
                 self._reached = resume if self._reached is not None else None
                 return Reply(code, 0, where, {})
             if kind == do.ANEW:  # the node has lost changes to the state that it was sending
@@ -418,21 +368,10 @@ class Stream:
                 watch.opened(self.lane, self.lane.group, horizon, [], True)
             elif kind in (do.CHANGES, do.CHANGES_MORE, do.STATE):
                 held += [_change(item) for item in items]
-            if old and old.states_left:
-                old.keep(held)
-                old.states_left -= len(items) if kind == do.STATE_END else 0
-                held = []
-                if not old.states_left and not self._end_old_state(old, items[-1][1]):
-                    return MOUNTS_CHANGED
-            elif kind == do.STATE_END:
-                self._end_state(items[0][1])
+            if kind == do.STATE_END:
+                self._wants_state, self._reached = False, items[0][1]
+                watch.merge.add(self.lane, STATE_END, [], self._reached)
             elif kind != do.CHANGES_MORE:
-                if old and any(map(old.changes_mounts, held)):
-                    return MOUNTS_CHANGED
-                if is_blind and any(
-                    leads_away(c.node) and c.path != to_text(self._path) for c in held
-                ):
-                    watch.warn(TOO_OLD)
                 self._queue(held, push.at, more[1] if len(more) > 1 else None)
                 held = []
                 settled = Settled(push.at, *(more[2:4] or [push.at]))
@@ -442,22 +381,6 @@ class Stream:
             if not watch.changes:
                 self.acknowledge()
         return None
-
-    def _end_state(self, at: int) -> None:
-        self._wants_state, self._reached = False, at
-        self._watch.merge.add(self.lane, STATE_END, [], at)
-
-    def _end_old_state(self, old: OldNode, at: int) -> bool:
-        """Only now is it known which parts are below the lane. False: they do not fit the known ones."""
-        news, state = old.news(), old.take_state()
-        if news is None:
-            return False
-        self._watch.opened(self.lane, self.group, at, news, self._wants_state)
-        if self._wants_state:
-            self._queue(state, at, None)
-            self._end_state(at)
-        self._reached = at
-        return True
 
     def _queue(self, changes: List[Any], at: int, stop: Optional[List[Any]]) -> None:
         if not self._wants_state:
