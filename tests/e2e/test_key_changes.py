@@ -126,48 +126,6 @@ def wait_for_lasting_links(cluster: lib.Cluster) -> None:
     lib.until(last, "the links between the nodes last")
 
 
-def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace: lib.Workspace) -> None:
-    """The procedure of version 0.2.0, with a check of every node after each reload."""
-    guarded = Guarded(workspace, 3)
-    nodes = guarded.cluster.nodes
-    for number in nodes:
-        lib.until(
-            lambda number=number: any(
-                f"note key of node={number}" in node.log() for node in nodes.values()
-            ),
-            "keys are noted",
-        )
-    # Without the switch only links that exist survive the time between the last reloads.
-    wait_for_lasting_links(guarded.cluster)
-
-    def reload_each() -> str:
-        for node in nodes.values():
-            shown = reload(node)
-            for (
-                number
-            ) in nodes:  # a linearizable read needs both directions between a node and its leader
-                lib.until(
-                    lambda number=number: guarded.ask_locally(
-                        number, "-t", "1s", "get", "a", code=None
-                    ).code
-                    == 0,
-                    f"node {number} serves",
-                )
-        return shown
-
-    guarded.admin("put", "a", "1")
-    new = rotate(guarded)["public_key"]
-    reload_each()
-    trust(guarded)
-    reload_each()
-    check(
-        "--switch was skipped" in guarded.run("key", "rotate", "--finish", guarded.cluster_key).err,
-        "a note",
-    )
-    check_equal(reload_each(), new)
-    guarded.admin("-t", "20s", "put", "a", "2")
-
-
 def test_a_watch_and_a_lock_outlive_new_cluster_and_client_keys(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     node = guarded.cluster.nodes[1]

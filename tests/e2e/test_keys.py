@@ -186,6 +186,9 @@ def test_a_clusters_key_is_changed_in_steps(workspace: lib.Workspace) -> None:
     for cluster in ("cluster.key", ",".join(both)):
         key(workspace, "trust", "alice.key", cluster)
         check_equal(keys("alice.key"), both, cluster)
+    check_told(key(workspace, "rotate", "cluster.key", "--finish", code=4), 4, "--switch")
+    check_equal(keys("cluster.key"), both)
+    key(workspace, "rotate", "cluster.key", "--switch")
     key(workspace, "rotate", "cluster.key", "--finish")
     check_equal(keys("cluster.key"), both[:1])
     key(workspace, "trust", "alice.key", both[0])

@@ -33,9 +33,6 @@ enum {
 #define PROVE_AFTER_NS (INT64_C (1000000000))
 #define RENEW_EVERY_NS (INT64_C (300000000))
 
-// How long working links outlive the old cluster key when a rotation skipped its switch step.
-#define RETIRED_KEY_NS (INT64_C (600000000000))
-
 // A node that offers encryption may have another cluster key. Each attempt interrupts the plain link
 // for a few seconds, so a failed one is not repeated for this long.
 #define ENCRYPT_AGAIN_NS (INT64_C (30000000000))
@@ -63,8 +60,6 @@ typedef struct {
     void *context;                   // borrowed
     peer_port_zmq_options_t options; // defaults filled in
     peer_keys_t keys;                //
-    curve_key_t retired;             // cluster key that other nodes may still present; see s_retire
-    int64_t retired_until_ns;        // links that use it end then; 0: there is no such key
     zmq_edge_reader_t router;        // owned
     const void *owner;               // mark of the thread that uses the port; NULL until first use
     s_link_t *links;                 // owned
@@ -306,14 +301,6 @@ static bool s_tries_next_way (const s_port_t *self, const s_link_t *link, int64_
            now_ns - link->refused_ns >= KEY_TRIED_NS << tries;
 }
 
-// Whether a link to a node that still presents the retired key may stay for now.
-static bool s_may_stay (const s_port_t *self, const s_link_t *link, int64_t now_ns)
-{
-    bool is_broken = link->refused_ns != 0 && now_ns - link->refused_ns >= KEY_TRIED_NS;
-    return now_ns < self->retired_until_ns && !is_broken &&
-           curve_key_compare (&link->theirs, &self->retired) == 0;
-}
-
 static bool s_follow (peer_port_t *base, uint32_t node_id, bool works)
 {
     s_port_t *self = s_self (base);
@@ -324,8 +311,8 @@ static bool s_follow (peer_port_t *base, uint32_t node_id, bool works)
         return false;
     }
     bool renew = link->renew_ns != 0 && now_ns >= link->renew_ns;
-    bool is_outdated = s_has_old_keys (self, link) && !s_may_stay (self, link, now_ns);
-    bool rekey = renew || is_outdated || s_is_forbidden (self, link) || s_tries_next_way (self, link, now_ns);
+    bool rekey = renew || s_has_old_keys (self, link) || s_is_forbidden (self, link) ||
+                 s_tries_next_way (self, link, now_ns);
     if (works) {
         resolver_name_works (link->name);
         return rekey;
@@ -582,26 +569,12 @@ static bool s_renewed (peer_port_t *base)
     return true;
 }
 
-// A rotation may go from its first step straight to its last, as scripts for version 0.2.0 do. The
-// nodes that have not read the last file yet still present the old key. Closing the links to them
-// would split the cluster until they have, so those links stay while they work.
-static void s_retire (s_port_t *self, const curve_keyring_t *keys)
-{
-    const curve_keyring_t *before = &self->keys.cluster;
-    if (!curve_keyring_has (keys, &before->pairs[0].public_key) &&
-        curve_keyring_has (before, &keys->pairs[0].public_key)) {
-        self->retired = before->pairs[0].public_key;
-        self->retired_until_ns = self->env->now_ns (self->env) + RETIRED_KEY_NS;
-    }
-}
-
 static void s_take_keys (peer_port_t *base, const curve_keyring_t *keys)
 {
     s_port_t *self = s_self (base);
     dt_assert (self->keys.cluster.count > 0 && keys->count > 0);
     const curve_key_t *shown = &keys->pairs[0].public_key;
     bool same = curve_key_compare (shown, &self->keys.cluster.pairs[0].public_key) == 0;
-    s_retire (self, keys);
     self->keys.cluster = *keys;
     s_let_in (self);
     for (int i = 0; i < self->links_count; i++) {

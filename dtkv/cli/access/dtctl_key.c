@@ -256,7 +256,6 @@ static int s_rotate_switch (dtctl_t *self, key_file_t *file, const char *path)
     return s_save (self, file, path, true);
 }
 
-// Scripts written for version 0.2.0 finish without a switch, so that is not an error.
 static int s_rotate_finish (dtctl_t *self, key_file_t *file, const char *path)
 {
     curve_keyring_t *own = &file->own;
@@ -264,16 +263,17 @@ static int s_rotate_finish (dtctl_t *self, key_file_t *file, const char *path)
         dtctl_complain ("%s has only one key pair: there is no rotation to finish", path);
         return 0;
     }
-    bool skips_switch = file->step == KEY_FILE_ANNOUNCED;
+    if (file->step == KEY_FILE_ANNOUNCED) {
+        dtctl_complain (
+            "%s still presents its old key, so removing that key would split the cluster: "
+            "run dtctl key rotate --switch %s and reload all nodes first",
+            path, path);
+        return DTCTL_EXIT_PRECONDITION;
+    }
     curve_wipe (&own->pairs[1], sizeof own->pairs[1]);
     own->count = 1;
     file->step = KEY_FILE_NO_STEP;
-    int rc = s_save (self, file, path, true);
-    if (rc == 0 && skips_switch) {
-        dtctl_complain ("note: --switch was skipped, so each node switches to the new key when it "
-                        "reads this file. Reload all nodes within ten minutes");
-    }
-    return rc;
+    return s_save (self, file, path, true);
 }
 
 static int s_rotate (dtctl_t *self, const char *path)
