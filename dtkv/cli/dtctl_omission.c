@@ -1,26 +1,6 @@
 #include "dtkv/cli/dtctl_omission.h"
 
-#include <stdio.h>
 #include <string.h>
-
-// Scripts for earlier releases may rely on these commands taking any value. Do not add to the list.
-static const char s_lenient_commands[] =
-    " access audit batch cas cluster complete completion config debug diff elect export forget get"
-    " group help import import-etcd incr info key lock ls member members mkdir mount mounts mv node"
-    " ping put quota revert rm session shell slow snapshot status transfer-leader tree ttl txn"
-    " unlock unmount version watch ";
-
-// The flags that those commands have gained since.
-static const char s_strict_flags[] = " diff:file diff:format export:format node:replicas node:wait"
-                                     " put:type quota:disk revert:message snapshot:decrypt-with ";
-
-static bool s_is_strict (const dtctl_command_t *command, const dtctl_flag_t *flag)
-{
-    char name[64], pair[128];
-    snprintf (name, sizeof name, " %s ", command->name);
-    snprintf (pair, sizeof pair, " %s:%s ", command->name, flag->name);
-    return !strstr (s_lenient_commands, name) || strstr (s_strict_flags, pair);
-}
 
 static bool s_is_own_flag (const dtctl_t *self, char *word)
 {
@@ -47,8 +27,7 @@ int dtctl_omission_check (const dtctl_t *self, int count, char *const *arguments
     for (int i = 0; i + 1 < count && strcmp (arguments[i], "--") != 0; i++) {
         const dtctl_flag_t *flag = dtctl_args_open_flag (&self->args, arguments[i]);
         char *value = flag ? arguments[++i] : NULL;
-        if (value && *value == '-' && s_is_strict (self->command, flag) &&
-            s_is_own_flag (self, value)) {
+        if (value && *value == '-' && s_is_own_flag (self, value)) {
             return dtctl_usage (
                 self, "--%s needs a value, but %s follows it; if that is the value, write --%s=%s",
                 flag->name, value, flag->name, value);

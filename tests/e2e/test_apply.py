@@ -206,6 +206,7 @@ def test_a_flag_is_not_taken_for_a_missing_value(workspace: Workspace) -> None:
         "revert s 1 -m --dry-run",
         "diff s --file --ignore-extra",
         "exec --env --once -- true",
+        "lock held --value --shared -- true",
     ):
         says(run(node, refused, 2), "needs a value")
     check_equal(run(node, "ls").out, b"")
@@ -213,7 +214,6 @@ def test_a_flag_is_not_taken_for_a_missing_value(workspace: Workspace) -> None:
         node.ctl(*line.split(), "--to", "s", *message)
     holds(node, {"a": 1})
     run(node, "exec --env s --prefix X_ --cache none -- true --env --once")
-    run(node, "lock held --value --shared -- true")  # as in earlier releases
 
 
 def test_a_refusal_changes_nothing(workspace: Workspace) -> None:
