@@ -20,7 +20,6 @@ enum {
     S_QUEUE_BYTES_MAX = 8 * 1024 * 1024, // waiting for the loop; beyond that the watch begins anew
     S_BUCKETS = 4096,
     S_STREAM_BYTES = 5000, // About what a node needs for a feed, beside its keys.
-    S_STUCK_MS = 10000,    // for so long the same changes may be lost on their way from a node
 };
 
 // One event of the client library: first in the queue, then perhaps in the backlog.
@@ -56,9 +55,6 @@ struct etcd_feed {
     size_t *backlogs_bytes; // of all feeds; NULL until a reader is held
     s_told_t *giving;       // the revision with which a reader is being called
     etcd_reader_t *resumed; // the reader that is given the backlog; NULL once it has left
-
-    uint64_t lost_after; // the revision behind which changes were last lost on their way
-    int64_t lost_ms;     // when that began; 0: never
 
     // What the watch has left.
     s_told_t *first, **end;
@@ -108,29 +104,9 @@ static void s_post (etcd_feed_t *self)
     }
 }
 
-// A node of version 0.2.0 sends a revision all at once, and drops what a connection has no room for.
-// A far larger revision would be asked for and lost for ever, while its clients think all is quiet.
-static bool s_is_stuck (etcd_feed_t *self, const dt_watch_event_t *event)
-{
-    if (event->kind != DT_WATCH_AWAY || event->code != DT_LAGGED) {
-        return false;
-    }
-    int64_t now_ms = tcp_loop_now_ms (self->loop);
-    if (self->lost_ms == 0 || event->index != self->lost_after) {
-        self->lost_after = event->index;
-        self->lost_ms = now_ms;
-    }
-    return now_ms - self->lost_ms >= S_STUCK_MS;
-}
-
 static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *event)
 {
     etcd_feed_t *self = user;
-    dt_watch_event_t gap = {.kind = DT_WATCH_GAP, .code = DT_LAGGED};
-    if (s_is_stuck (self, event)) {
-        gap.oldest_index = event->index + 1;
-        event = &gap; // clients of etcd read anew after a compaction
-    }
     bool changes = event->kind == DT_WATCH_CHANGES;
     if (event->code == DT_TOO_MANY_WATCHES && watch) {
         char limit[DT_WATCH_MESSAGE_BYTES];

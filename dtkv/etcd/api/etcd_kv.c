@@ -62,12 +62,6 @@ static void s_on_got (void *user, const dt_result_t *result)
     s_range_t *self = user;
     etcd_call_t *call = self->unary.call;
     const bool is_read = dt_code_is_success (result->code) || result->code == DT_NOT_FOUND;
-    // Nodes of release 0.2.0 do not know DT_NO_VALUES.
-    if (call && self->omits_value && result->code == DT_CLIENT_REQ_ERROR) {
-        self->omits_value = false;
-        s_get (self);
-        return;
-    }
     if (!is_read) {
         etcd_unary_fail (&self->unary, etcd_range_error (&self->request, result));
     } else if (call && etcd_store_is_future (self->unary.store, result, self->request.revision)) {

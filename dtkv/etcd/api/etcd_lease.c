@@ -24,8 +24,7 @@ typedef struct {
     etcd_store_t *store;
     int64_t id;
     uint64_t ttl_ms;
-    bool drawn;    // the id is ours
-    bool is_owned; // The node is too old for sessions that belong to no principal.
+    bool drawn; // the id is ours
     etcd_lease_opened_t *done;
     void *user;
 } s_opening_t;
@@ -51,11 +50,6 @@ static void s_on_opened (void *user, const dt_result_t *result)
         s_ask_open (self);
         return;
     }
-    if (result->code == DT_CLIENT_REQ_ERROR && !self->is_owned) {
-        self->is_owned = true;
-        s_ask_open (self);
-        return;
-    }
     etcd_lease_settle (self->store, &self->claim, self->id, result);
     self->done (self->user, result, self->id);
     free (self);
@@ -64,10 +58,8 @@ static void s_on_opened (void *user, const dt_result_t *result)
 static void s_ask_open (s_opening_t *self)
 {
     self->id = self->drawn ? s_draw () : self->id;
-    ETCD_STORE_ASK (
-        self->store, s_on_opened, self,
-        (self->is_owned ? dt_client_session_open_as_async : client_session_open_shared_async),
-        (uint64_t) self->id, self->ttl_ms, NULL);
+    ETCD_STORE_ASK (self->store, s_on_opened, self, client_session_open_shared_async,
+                    (uint64_t) self->id, self->ttl_ms, NULL);
 }
 
 static void s_on_decided (etcd_lease_claim_t *claim, bool is_allowed)

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/dt_level.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
@@ -301,10 +300,7 @@ static void s_on_surveyed (void *user)
     if (self->call) {
         etcd_store_t *store = self->store;
         etcd_monitor_t *monitor = etcd_store_monitor (store);
-        const etcd_findings_t *findings = etcd_survey_findings (etcd_monitor_survey (monitor));
-        // Older nodes refuse the request, and count it as malformed.
-        if (findings->node.level >= DT_LEVEL_TOPICS &&
-            etcd_monitor_state (monitor)->own_node_serves) {
+        if (etcd_monitor_state (monitor)->own_node_serves) {
             etcd_store_t *home = etcd_store_home (store);
             ETCD_STORE_ASK (home, s_on_latencies, self, dt_client_admin_async,
                             (dt_admin_t) DT_OPERATION_STATUS,

@@ -155,22 +155,12 @@ static void s_list_refused (const dt_result_t *result, dt_buffer_t *refused)
     }
 }
 
-// An older node cannot decode the transaction. A newer leader names the member that holds the level back.
 static void s_on_imported (void *user, const dt_result_t *result)
 {
     etcd_unary_t *self = user;
     const int code = result->code;
     if (!self->call) {
         // The client has gone.
-    } else if (code == DT_CLIENT_REQ_ERROR || code == DT_UNKNOWN_OPERATION ||
-               code == DT_NO_QUORUM) {
-        const dt_bytes_t why = code == DT_CLIENT_REQ_ERROR
-                                   ? dt_text ("a node runs an older version: upgrade all nodes")
-                                   : result->message;
-        char text[ETCD_ERROR_TEXT_BYTES];
-        snprintf (text, sizeof text, "the cluster is below feature level 11: %.*s", (int) why.bytes,
-                  (const char *) why.data);
-        etcd_call_end (self->call, ETCD_UNIMPLEMENTED, text);
     } else if (!dt_code_is_success (code)) {
         etcd_error_end (self->call, etcd_error_of_result (result));
     } else {
@@ -241,7 +231,7 @@ static void s_import (etcd_call_t *call, const ProtobufCMessage *message)
     for (size_t i = 0; i < request->n_changes; i++) {
         (self->is_guarded ? s_add_guarded : s_add_change) (txn, store, request->changes[i]);
     }
-    if (request->n_changes == 0) { // This branch never runs, but it needs the feature level too.
+    if (request->n_changes == 0) { // This branch never runs.
         dt_txn_else (txn);
         s_add_change (txn, store, &(Dongtingpb__Change){.key = {1, (uint8_t *) "k"}, .version = 1});
     }

@@ -302,18 +302,6 @@ static void s_on_answer (void *user, const dt_result_t *result)
     }
 }
 
-// Nodes before 0.3.0 take a snapshot of whatever they have, however old that is.
-static bool s_is_old (etcd_store_t *store)
-{
-    dt_limits_t limits;
-    dt_client_t *client = etcd_store_client (store);
-    if (!client || dt_client_limits (client, &limits) != 0) {
-        return false;
-    }
-    const char *version = limits.server_version + strcspn (limits.server_version, "0123456789");
-    return strncmp (version, "0.1.", 4) == 0 || strncmp (version, "0.2.", 4) == 0;
-}
-
 static void s_fetch (etcd_download_t *download, etcd_store_t *store)
 {
     s_snapshot_t *self = (s_snapshot_t *) download;
@@ -325,9 +313,6 @@ static void s_fetch (etcd_download_t *download, etcd_store_t *store)
     if (self->step == S_PROBE) {
         ETCD_STORE_ASK (store, s_on_answer, self, dt_client_session_get_async, INT64_MAX,
                         dt_bytes (NULL, 0), 1, NULL);
-    } else if (s_is_old (store)) {
-        s_fail (self, ETCD_UNIMPLEMENTED, "the node is older than 0.3.0",
-                "; use `dtctl snapshot save`, with the gateway's --group if it has one");
     } else if (self->step == S_TAKE) {
         const dt_call_options_t options = {.timeout_ms = S_TAKE_MS};
         static const uint8_t in_memory[] = {0x91, 1};

@@ -39,8 +39,6 @@ static void s_end_round (etcd_compactor_t *self, int code)
     self->is_busy = false;
     if (code == DT_DENIED) {
         s_warn (self, "the gateway's key needs the permission `operate`, and `read` on its root");
-    } else if (code == DT_UNKNOWN_OPERATION) {
-        s_warn (self, "the node runs an older version, which cannot search its history");
     } else if (code != DT_SUCCESS && code != DT_COMPACTED) {
         s_warn (self, dt_code_text (code));
     }

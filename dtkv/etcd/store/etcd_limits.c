@@ -84,8 +84,6 @@ static void s_settle (etcd_limits_t *self)
     s_await_new_connection (self);
 }
 
-// Nodes before 0.3.0 do not report memory-max. The result is then 0, which leaves the history alone.
-// A guess would count as the group's own setting, and would outlast the upgrade of the nodes.
 static uint64_t s_history_bytes (uint64_t memory_max)
 {
     const uint64_t bytes = memory_max / S_HISTORY_DIVISOR / S_MIB * S_MIB;

@@ -51,7 +51,7 @@ typedef struct {
 
 bool etcd_monitor_was_served (const dt_result_t *result)
 {
-    // A cluster without access rules does not have the key, and older nodes may deny the read.
+    // A cluster without access rules does not have the key. A denial with an index was served too.
     const int code = result->code;
     return code == DT_SUCCESS || code == DT_NOT_FOUND || code == DT_PARENT_DIR_NOT_EXISTS ||
            (code == DT_DENIED && result->index > 0);

@@ -176,12 +176,6 @@ static void s_on_page (void *user, const dt_result_t *result)
         s_restart (self);
         return;
     }
-    // Nodes of release 0.2.0 do not know DT_NO_VALUES.
-    if (self->omits_values && result->code == DT_CLIENT_REQ_ERROR) {
-        self->omits_values = false;
-        s_ask (self);
-        return;
-    }
     if (!dt_code_is_success (result->code)) {
         self->done (self->user, false, etcd_range_error (&self->rows.request, result));
         return;

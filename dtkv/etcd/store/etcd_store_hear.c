@@ -133,8 +133,6 @@ static void s_on_tracked (void *user, const dt_result_t *result)
     }
 }
 
-// A store asks for tracking only if the group is at the feature level for it: an operator who has not
-// raised the level may still want to downgrade.
 static void s_hear_revision (etcd_store_t *self, const dt_result_t *result,
                              const protocol_changed_t *changed)
 {

@@ -169,9 +169,7 @@ static void s_add_reads (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *
         if (S_IS (operation, TXN)) {
             s_add_reads (self, operation->request_txn, writes);
         } else if (S_IS (operation, RANGE)) {
-            etcd_txn_read_t *read = s_add_read (self, operation, false);
-            // Below feature level 10, the flag would raise the level or have the transaction refused.
-            read->range.omits_values &= etcd_store_head (self->store)->changed.is_told;
+            (void) s_add_read (self, operation, false);
         } else if (S_IS (operation, PUT) || S_IS (operation, DELETE_RANGE)) {
             const Etcdserverpb__RangeRequest keys = s_range_request (operation);
             s_want_copies (self, &keys.key, &keys.range_end);

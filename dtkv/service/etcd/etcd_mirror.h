@@ -52,7 +52,6 @@ typedef struct {
     bool replaces;    // The next copy overwrites what was there at the start, and then clears this.
     bool opens;       // The destination may lack the authentication that the source has.
     int64_t replaced; // The destination's revision at the start. Later writes are never replaced.
-    bool has_import;  // The destination has the method Move/Import.
     bool has_orphan; // A key was taken without its lease, which had ended. Its removal comes later.
     mirror_conflicts_t withheld;
     Etcdserverpb__WatchResponse *answer; // Owned: the one that is being taken, or NULL.

@@ -35,9 +35,6 @@ void mirror_batch_measure (mirror_batch_t *self, const Mvccpb__KeyValue *kv, boo
     if (!remove && kv->value.len > (item ? item->value.len : 0)) {
         growth->value_bytes += kv->value.len - (item ? item->value.len : 0);
     }
-    if (item && item->remove && self->lacks_guards) {
-        growth->count += MIRROR_BATCH_ITEMS; // Only a removal of its own resets the version there.
-    }
 }
 
 static size_t s_request_bytes (const mirror_batch_t *self, mirror_growth_t growth)

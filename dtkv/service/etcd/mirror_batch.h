@@ -52,7 +52,6 @@ typedef struct {
     size_t items_max;              // 0 until the destination has refused a batch as too large.
     size_t request_bytes_max;      // Of the destination; 0 if it is not known.
     bool has_versions; // The destination takes versions, through the method Move/Import.
-    bool lacks_guards; // That method ignores `guard` and `recreates`.
 } mirror_batch_t;
 
 // What some changes would add to a batch, at most.
@@ -88,8 +87,7 @@ void mirror_batch_clear (mirror_batch_t *self);
 
 // mirror_request.c. These return gRPC's code.
 
-// Ask a destination that has the method Move/Import whether its cluster takes versions, and set
-// has_versions if so. The code is ETCD_REMOTE_UNIMPLEMENTED if it does not.
+// Set has_versions if the destination has the method Move/Import, with guards.
 int mirror_batch_ask_for_versions (mirror_batch_t *self, etcd_remote_t *to);
 
 // Send the changes that are due. Each is then written, or disputed if its guard has failed. *revision is

@@ -160,7 +160,6 @@ static int s_check_limits (mirror_t *mirror)
     }
     s_check_t self = {.mirror = mirror, .limits = etcd_remote_answer (mirror->to)};
     mirror->batch.request_bytes_max = self.limits->request_bytes_max;
-    mirror->has_import = self.limits->has_import;
     code = s_check_keys (&self);
     code = code ? code : s_check_leases (&self);
     if (code == 0) {
@@ -284,24 +283,16 @@ static int s_check_auth (mirror_t *mirror)
 // Find out whether the destination takes the keys' versions.
 static int s_check_versions (mirror_t *mirror)
 {
-    const char *why = mirror->revisions.has_move
-                          ? "Its gateway runs an older version: upgrade the gateway and all nodes"
-                          : "It is etcd or an old gateway, and etcd's API cannot set a version";
-    if (mirror->has_import) {
-        const int code = mirror_batch_ask_for_versions (&mirror->batch, mirror->to);
-        if (code != ETCD_REMOTE_UNIMPLEMENTED) {
-            return code;
-        }
-        why = etcd_remote_error (mirror->to);
-    }
-    if (mirror->revisions.renumbers) {
-        return 0;
+    const int code =
+        mirror->revisions.has_move ? mirror_batch_ask_for_versions (&mirror->batch, mirror->to) : 0;
+    if (code != 0 || mirror->batch.has_versions || mirror->revisions.renumbers) {
+        return code;
     }
     snprintf (mirror->refusal, sizeof mirror->refusal,
               "the destination cannot keep the keys' versions, so they may go back, and a program "
-              "that draws ids from a version would repeat ids. %s. If no program relies on "
-              "versions, give --renumber, and restart all programs when you switch them over",
-              why);
+              "that draws ids from a version would repeat ids. It is etcd or an old gateway, and "
+              "etcd's API cannot set a version. If no program relies on versions, give --renumber, "
+              "and restart all programs when you switch them over");
     return ETCD_REMOTE_PRECONDITION;
 }
 

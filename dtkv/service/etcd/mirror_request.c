@@ -80,10 +80,9 @@ static int s_send_import (s_part_t *parts, size_t count, etcd_remote_t *to, bool
 int mirror_batch_ask_for_versions (mirror_batch_t *self, etcd_remote_t *to)
 {
     const int code = s_send_import (NULL, 0, to, false, &(int64_t){0});
-    self->has_versions = code == 0;
-    self->lacks_guards =
-        code == 0 && !((const Dongtingpb__ImportResponse *) etcd_remote_answer (to))->has_guards;
-    return code;
+    self->has_versions =
+        code == 0 && ((const Dongtingpb__ImportResponse *) etcd_remote_answer (to))->has_guards;
+    return code == ETCD_REMOTE_UNIMPLEMENTED ? 0 : code;
 }
 
 static Etcdserverpb__RequestOp *s_nest (s_nested_t *nested, Etcdserverpb__RequestOp **ops,

@@ -168,9 +168,8 @@ static void s_name_largest (mirror_t *self)
 int mirror_write (mirror_t *self)
 {
     mirror_batch_t *batch = &self->batch;
-    const bool is_guarded = !batch->lacks_guards;
-    int code = batch->count > 0 ? s_write_all (self, is_guarded) : 0;
-    if (s_is_too_large (self, code) && batch->count == 1 && is_guarded) {
+    int code = batch->count > 0 ? s_write_all (self, true) : 0;
+    if (s_is_too_large (self, code) && batch->count == 1) {
         code = s_write_all (self, false); // The value leaves no space for its guard.
     }
     if (s_is_too_large (self, code) && batch->count > 1) {
