@@ -3,7 +3,7 @@ dt_need (ZMQ libzmq REQUIRED)
 # The pure part: msgpack and the client protocol. No sockets, no clock.
 dt_library (dt_protocol
     SOURCES protocol/group_settings.c protocol/msgpack_codec.c protocol/msgpack_cursor.c peer/peer_message.c peer/peer_protocol.c protocol/protocol_code.c protocol/protocol_operation.c protocol/protocol_quota.c protocol/protocol_subtree.c protocol/protocol_holds.c protocol/protocol_admin.c protocol/protocol_endpoint.c protocol/protocol_endpoint_list.c protocol/protocol_explain.c protocol/protocol_hello.c protocol/protocol_histogram.c
-            protocol/protocol_key.c protocol/protocol_label.c protocol/protocol_latency.c protocol/protocol_ledger.c protocol/protocol_name.c protocol/protocol_old_reason.c protocol/protocol_scalar.c protocol/protocol_types.c protocol/protocol_usage.c
+            protocol/protocol_key.c protocol/protocol_label.c protocol/protocol_latency.c protocol/protocol_ledger.c protocol/protocol_name.c protocol/protocol_scalar.c protocol/protocol_types.c protocol/protocol_usage.c
             protocol/protocol_reply.c protocol/protocol_request.c protocol/protocol_revival.c protocol/protocol_settings.c protocol/protocol_simple.c protocol/protocol_slow.c protocol/zmtp.c resolver_name.c
     LINK dt_base)
 

@@ -173,12 +173,12 @@ DT_PUBLIC int dt_client_transaction_async (dt_client_t *self, const dt_txn_t *tx
                                            dt_callback_t *callback, void *user);
 DT_PUBLIC int dt_client_status_async (dt_client_t *self, const dt_call_options_t *options,
                                       dt_callback_t *callback, void *user);
-// Send any store operation whose body is [ path, flags ? ] (docs/PROTOCOL.md section 4), including
+// Send any store operation whose body is [ path, flags ? ] (docs/internals/PROTOCOL.md section 4), including
 // operations that have no function of their own in this header.
 DT_PUBLIC int dt_client_ask_async (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
                                    const dt_call_options_t *options, dt_callback_t *callback,
                                    void *user);
-// A request about the group's nodes and leader: bodies and replies as docs/PROTOCOL.md section 4
+// A request about the group's nodes and leader: bodies and replies as docs/internals/PROTOCOL.md section 4
 // has them, in msgpack; no body: nil. config_get is answered by any node, the others by the leader,
 // whom the client finds.
 DT_PUBLIC int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t body,
@@ -289,7 +289,7 @@ DT_PUBLIC bool dt_batch_item_next (dt_iterator_t *iterator, dt_batch_item_t *ite
 DT_PUBLIC int dt_result_reason (const dt_result_t *result);
 
 // Get the latency breakdown of a call made with want_stages, as measured by the node that answered.
-// Returns false if the node did not report it; older versions do not.
+// Returns false if the node did not report it.
 DT_PUBLIC bool dt_result_stages (const dt_result_t *result, dt_stages_t *stages);
 
 // Items of status.
@@ -372,7 +372,7 @@ DT_PUBLIC uint64_t dt_list_left_ms (const dt_list_t *self);
 DT_PUBLIC bool dt_list_done (const dt_list_t *self);
 
 // How many groups the items given so far were put together from. They are of one moment in all
-// of them, unless the read is stale or a node is older than 0.5.0.
+// of them, unless the read is stale.
 DT_PUBLIC uint32_t dt_list_parts (const dt_list_t *self);
 
 // The result of the page read last (message, index, digest), or of its failure, or NULL; the cursor's.

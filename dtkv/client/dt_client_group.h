@@ -48,7 +48,7 @@ typedef struct {
     uint64_t in_flight; // bytes sent and not acknowledged
 } dt_group_node_t;
 
-// Settings a group may have of its own, by the names dtd has for them (docs/PROTOCOL.md,
+// Settings a group may have of its own, by the names dtd has for them (docs/internals/PROTOCOL.md,
 // config_set). sleep-after is in ms. read-lease is 0 (no), 1 (yes) or 2 (leader). read-only is 0 or
 // 1. snapshot-after and history-bytes-max are in bytes. key-bytes-max, value-bytes-max, depth-max
 // and batch-items-max are the group's limits. machine is accepted only by dt_client_group_add; get
@@ -100,8 +100,7 @@ enum {
     DT_GROUP_PATIENT = 4,
     // With AUTO_COMMIT: replace an observer. List both nodes as observers, and set `succeeds` of
     // the new member to the id of the old one. The group removes the old member once the new one
-    // has caught up; dt_client_group_abort cancels this. A leader that runs an older version only
-    // adds the new member, and dt_result_group then reports its `succeeds` as 0.
+    // has caught up; dt_client_group_abort cancels this.
     DT_GROUP_SUCCEED = 8,
     // dt_client_group_add:
     DT_GROUP_CHECK = 1, // do nothing; the answer says what would be in the way
@@ -177,10 +176,9 @@ DT_PUBLIC int dt_client_group_restart (dt_client_t *self, const dt_call_options_
 // one (dt_client_snapshot_take): all pieces behind each other are a backup. DT_NOT_FOUND: there is
 // no snapshot with that index, or it has been deleted. DT_NO_QUORUM: the snapshot may lack writes
 // that were acknowledged before it was requested; set read_mode to DT_READ_STALE to accept that.
-// Nodes older than 0.3.0 do not check this, so compare the snapshot's index with the index of an
-// earlier linearizable read. All pieces must come from the same node (result->node_id).
+// All pieces must come from the same node (result->node_id).
 // If the group has topics, the pieces lack their messages, and result->message of each piece says so.
-// Use `dtctl backup save` then, or fetch the message files too (docs/PROTOCOL.md, "Snapshots").
+// Use `dtctl backup save` then, or fetch the message files too (docs/internals/PROTOCOL.md, "Snapshots").
 DT_PUBLIC int dt_client_snapshot_read (dt_client_t *self, uint64_t index, uint64_t offset,
                                        const dt_call_options_t *options, dt_result_t **result_p);
 // *piece: at least one byte; points into the result. *bytes: of the whole file.

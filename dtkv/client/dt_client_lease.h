@@ -100,8 +100,8 @@ DT_PUBLIC int dt_client_forget (dt_client_t *self, uint64_t index, const dt_call
 
 // Raise the group's index to at least `index` (at most 2^52), and discard the history before the new
 // index. All later writes get higher indexes. dt_result_number gives the new index. DT_CHANGE_BUSY: a
-// subtree is being moved from or to the group. The call needs feature level 10 and, if there are
-// access rules, the permission `admin` on the root.
+// subtree is being moved from or to the group. If there are access rules, the call needs
+// the permission `admin` on the root.
 DT_PUBLIC int dt_client_raise_index_async (dt_client_t *self, uint64_t index,
                                            const dt_call_options_t *options,
                                            dt_callback_t *callback, void *user);

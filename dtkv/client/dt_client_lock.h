@@ -19,7 +19,7 @@ extern "C" {
 //
 // DT_TAKE_OVER is for a service that has restarted. It works like DT_OWNED, and also succeeds if
 // another session of the same principal is the owner. The key or directory exists throughout, and
-// outlives its former session. This flag needs feature level 10.
+// outlives its former session.
 //
 // Put again to renew. A plain put on a temporary node is refused (IS_TEMP_NODE) unless it has
 // DT_KEEP_TTL (the value only) or DT_CONVERT (it becomes permanent); put_temp and mkdir_temp need
@@ -27,8 +27,7 @@ extern "C" {
 // are in its meta data (DT_META). A plain put with DT_KEEP_TTL creates no key (NOT_FOUND).
 //
 // put_temp with DT_KEEP_TTL changes only the value of a temporary key that exists, and applies
-// ttl_ms and DT_OWNED only to a new key. DT_CONVERT and DT_TAKE_OVER override DT_KEEP_TTL. A group
-// below feature level 11 ignores the flag, and renews the key.
+// ttl_ms and DT_OWNED only to a new key. DT_CONVERT and DT_TAKE_OVER override DT_KEEP_TTL.
 
 DT_PUBLIC int dt_client_put_temp_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t value,
                                         uint64_t ttl_ms, const dt_call_options_t *options,

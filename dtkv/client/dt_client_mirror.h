@@ -36,7 +36,7 @@ typedef enum {
     DT_MIRROR_LOADING, // The whole subtree is arriving: at the start, or after missed changes.
     DT_MIRROR_LIVE,    // The view follows the writes.
     DT_MIRROR_INVALID, // The subtree has a malformed `%types` or two keys with the same name
-                       // (DT_MALFORMED), or a mount point that the nodes are too old to include
+                       // (DT_MALFORMED), or a mount point in place of its subtree
                        // (DT_MOVED). A later write can repair it.
     DT_MIRROR_ENDED,   // DT_DENIED, DT_CLOSED, a wrong path, DT_TOO_BIG (see bytes_max), or
                        // DT_CLIENT_REQ_ERROR: the endpoints now belong to another cluster.

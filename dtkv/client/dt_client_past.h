@@ -49,7 +49,7 @@ typedef struct {
 // What became of each node at and below a path, in path order. DT_META and DT_KEYS_ONLY (nodes come
 // without values) are allowed. What was created and removed in between is left out.
 //
-// dt_client_diff also covers mounted subtrees and moves, with nodes from 0.4.0 on. It fails if the past
+// dt_client_diff also covers mounted subtrees and moves. It fails if the past
 // of one subtree is not known. dt_client_diff_async covers one group, and needs its own cursors.
 // A page up to the present is of one moment, unless its result has a message that says otherwise.
 DT_PUBLIC int dt_client_diff_async (dt_client_t *self, dt_bytes_t path,

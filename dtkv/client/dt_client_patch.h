@@ -1,4 +1,4 @@
-// dt_client_patch - change many keys of one subtree in one atomic write. It needs feature level 10.
+// dt_client_patch - change many keys of one subtree in one atomic write.
 //
 // A patch changes only ordinary keys and directories: those that are not temporary, not locks or
 // topics, not inside any of these, and not in a path that begins with @.
@@ -43,7 +43,7 @@ typedef struct {
 // flags, and needs the permission `write` on `path`; with if_unchanged also `read`.
 // DT_TOO_BIG: the request does not fit a frame of 8 MiB. DT_BATCH_TOO_LARGE: it has too many items.
 // DT_MOUNT_POINT: if_unchanged is set and a part of the subtree is in another group; use
-// dt_client_patch_if instead. Below feature level 11, also if an item is in another group.
+// dt_client_patch_if instead.
 DT_PUBLIC int dt_client_patch_async (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
                                      const dt_call_options_t *options, dt_callback_t *callback,
                                      void *user);
@@ -56,7 +56,7 @@ DT_PUBLIC int dt_client_patch (dt_client_t *self, dt_bytes_t path, const dt_patc
 DT_PUBLIC uint64_t dt_patch_digest (dt_bytes_t path, const dt_node_t *node);
 
 // As dt_client_patch, with a precondition that holds across groups, in place of if_unchanged: `digest`
-// must be the sum of dt_patch_digest for `path` and all that is below it. It needs feature level 11.
+// must be the sum of dt_patch_digest for `path` and all that is below it.
 DT_PUBLIC int dt_client_patch_if_async (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
                                         uint64_t digest, const dt_call_options_t *options,
                                         dt_callback_t *callback, void *user);

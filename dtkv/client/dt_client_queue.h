@@ -74,7 +74,7 @@ typedef struct {
         DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED         \
     }
 
-// Further settings of a work queue, which need feature level 11. Initialize them with
+// Further settings of a work queue. Initialize them with
 // DT_QUEUE_FLOW_UNCHANGED. A rate that is given without its period is per second.
 typedef struct {
     uint64_t fair;           // 1: the keys take turns.

@@ -1,7 +1,7 @@
 // dt_client_versions - the kept versions of a subtree's keys (docs/use/VERSIONS.md).
 //
-// Unlike the history of dt_client_past.h, they are replicated and survive restarts. They need feature
-// level 10. These calls take no flags. DT_NOT_FOUND means that no versions of the path are kept.
+// Unlike the history of dt_client_past.h, they are replicated and survive restarts.
+// These calls take no flags. DT_NOT_FOUND means that no versions of the path are kept.
 //
 // Unless the options name a group, they cover the parts of the subtree that are in other groups, and fail
 // if one does not answer. The indexes in a log then come from several groups, so they do not descend.

@@ -184,8 +184,7 @@ DT_PUBLIC void dt_watch_status (dt_watch_t *self, dt_watch_status_t *status);
 // If every node refuses a watch because of a limit, the watch reports DT_WATCH_AWAY with the code
 // DT_TOO_MANY_WATCHES, even before its first DT_WATCH_READY, and keeps trying. This call then copies
 // the node's message, which names the limit, to `text` and returns `text`. The text is empty if there
-// is no such message. It also explains DT_WATCH_AWAY with DT_BUSY. While the watch is served, a text
-// means that its nodes are too old to include a mounted subtree. DT_WATCH_MESSAGE_BYTES are enough.
+// is no such message. It also explains DT_WATCH_AWAY with DT_BUSY. DT_WATCH_MESSAGE_BYTES are enough.
 DT_PUBLIC const char *dt_watch_message (dt_watch_t *self, char *text, size_t text_bytes);
 
 #ifdef __cplusplus

@@ -178,7 +178,7 @@ DT_PUBLIC int dt_client_queue_add (dt_client_t *self, const dt_queue_name_t *que
 
 // Create a queue, or check that it has the given settings. A worker's permissions are enough. If it
 // exists, the code is DT_SUCCESS_OVERWRITE, or DT_VALUE_EXISTS with a message that names the
-// differences. `start` applies only to a new queue. It needs feature level 11.
+// differences. `start` applies only to a new queue.
 DT_PUBLIC int dt_client_queue_declare (dt_client_t *self, const dt_queue_name_t *queue,
                                        const dt_queue_settings_t *settings,
                                        const dt_queue_start_t *start,
@@ -218,7 +218,7 @@ DT_PUBLIC int dt_client_queue_configure (dt_client_t *self, const dt_queue_name_
                                          const dt_call_options_t *options, dt_result_t **result_p);
 
 // Get the time since the oldest waiting message was published, or 0 if none waits. Jobs that are
-// held, delayed or dead do not count. A node of version 0.3.0 answers DT_NOT_FOUND.
+// held, delayed or dead do not count.
 DT_PUBLIC int dt_client_queue_age (dt_client_t *self, const dt_queue_name_t *queue,
                                    const dt_call_options_t *options, uint64_t *age_ms,
                                    dt_result_t **result_p);
@@ -288,7 +288,7 @@ DT_PUBLIC int dt_client_job_read (dt_client_t *self, const dt_queue_name_t *queu
                                   const dt_call_options_t *options, dt_result_t **result_p);
 
 // Remove the job at an offset in any state, even before it has been handed out. A worker that holds
-// it gets DT_NOT_HELD. dt_result_count gives 1, or 0 if there was none. It needs feature level 11.
+// it gets DT_NOT_HELD. dt_result_count gives 1, or 0 if there was none.
 DT_PUBLIC int dt_client_job_cancel (dt_client_t *self, const dt_queue_name_t *queue,
                                     uint64_t offset, const dt_call_options_t *options,
                                     dt_result_t **result_p);

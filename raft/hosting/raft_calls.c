@@ -123,7 +123,7 @@ static void s_complete (raft_calls_t *self, uint32_t node_id, const raft_wire_re
     raft_call_reply_t *reply = waiter->reply;
     s_clear (reply);
     reply->code = got->code;
-    reply->reason = got->reason ? got->reason : protocol_old_reason (abs (got->code), got->text);
+    reply->reason = got->reason;
     reply->index = got->index;
     reply->leader_id = got->leader_id;
     reply->is_deposed = got->outcome == RAFT_CALL_DEPOSED;

@@ -15,8 +15,8 @@ typedef struct sim_moves_stream s_stream_t;
 struct sim_moves_stream {
     client_watch_source_t source;
     s_stream_t *next;
-    uint32_t group, node;                     // That it asks.
-    uint64_t ids[CLIENT_WATCH_SEND_LIST + 1]; // Of its latest request of each kind.
+    uint32_t group, node;                    // That it asks.
+    uint64_t ids[CLIENT_WATCH_SEND_ACK + 1]; // Of its latest request of each kind.
 };
 
 static int64_t s_now_ms (const sim_moves_streams_t *self)
@@ -35,7 +35,6 @@ static void s_send (sim_moves_streams_t *self, s_stream_t *stream, client_watch_
         [CLIENT_WATCH_SEND_ACK] = {.operation = PROTOCOL_WATCH_ACK,
                                    .read_mode = PROTOCOL_READ_STALE,
                                    .max_age_ms = STALE_MS},
-        [CLIENT_WATCH_SEND_LIST] = {.operation = PROTOCOL_LIST},
     };
     dt_buffer_t body = {0};
     if (send == CLIENT_WATCH_SEND_NONE) {
@@ -153,7 +152,7 @@ static void s_take (sim_moves_streams_t *self, s_stream_t *stream, client_watch_
 void sim_moves_streams_take (sim_moves_streams_t *self, const protocol_reply_t *reply)
 {
     for (s_stream_t *stream = self->first; stream; stream = stream->next) {
-        for (int sent = CLIENT_WATCH_SEND_OPEN; sent <= CLIENT_WATCH_SEND_LIST; sent++) {
+        for (int sent = CLIENT_WATCH_SEND_OPEN; sent <= CLIENT_WATCH_SEND_ACK; sent++) {
             if (stream->ids[sent] == reply->id) {
                 s_take (self, stream, (client_watch_send_t) sent, reply);
             }

@@ -161,42 +161,6 @@ START_TEST (a_reason_is_extra_8)
 }
 END_TEST
 
-START_TEST (messages_of_older_nodes_give_their_reasons)
-{
-    static const struct {
-        int code, reason;
-        const char *message;
-    } cases[] = {
-        {76, PROTOCOL_REASON_NO_READ_PERMISSION,
-         "ann may not read a; needs read on it or above (dtctl access show ann)"},
-        {76, PROTOCOL_REASON_NO_PERMISSION,
-         "ann may not write a; needs write on it or above (dtctl access show ann)"},
-        {76, PROTOCOL_REASON_GROUP_ID_USED,
-         "this node has had a group of this id and never takes it again"},
-        {76, PROTOCOL_REASON_UNTRUSTED_NODE, "the receiving node does not trust the calling node"},
-        {70, PROTOCOL_REASON_CONNECTION_LIMIT,
-         "this principal has reached its limit `connections` (see dtctl usage)"},
-        {46, PROTOCOL_REASON_KEY_QUOTA, "the quota of a: 4 of 4 keys are used"},
-        {46, PROTOCOL_REASON_MESSAGE_QUOTA, "the quota of a: 5 of 2 bytes for messages are used"},
-        {46, PROTOCOL_REASON_VERSIONS_QUOTA,
-         "the quota of a: 9 of 9 bytes are used; kept versions take 5 bytes"},
-        {46, PROTOCOL_REASON_FEED_LIMIT, "a change feed under a disk quota needs a max-bytes"},
-        {48, PROTOCOL_REASON_CHANGE_FEED, "the topic is a change feed"},
-        {44, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
-         "a change feed gets only the changes of its own group"},
-        {44, PROTOCOL_REASON_BEING_MOVED, "the path is being moved to another group"},
-        {2, 0, "the topic is a change feed"},
-        {46, 0, ""},
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        const msgpack_slice_t message = {(const uint8_t *) cases[i].message,
-                                         strlen (cases[i].message)};
-        ck_assert_msg (protocol_old_reason (cases[i].code, message) == cases[i].reason, "%s",
-                       cases[i].message);
-    }
-}
-END_TEST
-
 int main (void)
 {
     TCase *tcase = tcase_create ("codes");
@@ -204,7 +168,6 @@ int main (void)
     tcase_add_test (tcase, an_unknown_number_has_an_empty_row);
     tcase_add_test (tcase, a_reason_is_kept_with_its_text_and_only_for_its_code);
     tcase_add_test (tcase, a_reason_is_extra_8);
-    tcase_add_test (tcase, messages_of_older_nodes_give_their_reasons);
     Suite *suite = suite_create ("protocol_code");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -51,7 +51,4 @@ int protocol_why_end (dt_buffer_t *why, int code);
 // The reason that is kept there, if it refines the code with which the request has ended; else 0.
 uint16_t protocol_why_reason (const dt_buffer_t *why, int code);
 
-// The reason that a node of release 0.3.0 or older means by a message, or 0.
-uint16_t protocol_old_reason (int code, msgpack_slice_t message);
-
 #endif // PROTOCOL_CODE_H

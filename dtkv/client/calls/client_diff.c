@@ -5,7 +5,6 @@
 
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
-#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_code.h"
@@ -374,26 +373,6 @@ static int s_ask_one_group (s_diff_t *self)
               &self->options);
 }
 
-// Nodes up to 0.3.0 refuse a ticket. They cannot answer for the subtrees that are mounted below the path.
-static int s_ask_old_node (s_diff_t *self)
-{
-    const int code = s_ask_one_group (self);
-    if (code != DT_SUCCESS) {
-        return code;
-    }
-    dt_call_options_t options = self->options;
-    options.flags = DT_KEYS_ONLY;
-    const client_diff_hooks_t *hooks = self->hooks;
-    const dt_bytes_t why = dt_text ("the node is too old to compare a subtree in another group");
-    client_walk_t walk = client_walk (self->client, self->path, options, 0);
-    while (hooks && (client_walk_next (&walk) || walk.code)) {
-        hooks->left_out (hooks->user, walk.path, walk.code ? walk.code : DT_SPANS_GROUPS,
-                         walk.code ? dt_bytes (NULL, 0) : why);
-    }
-    (void) client_walk_end (&walk);
-    return DT_SUCCESS;
-}
-
 static int s_diff (s_diff_t *self)
 {
     if (!client_route_crosses (self->client, &self->options)) {
@@ -406,9 +385,6 @@ static int s_diff (s_diff_t *self)
     }
     int code = s_send (self, &(s_part_t){self->path, self->options.group, dt_text ("")},
                        self->hooks ? 1 : 0);
-    if (code == DT_CLIENT_REQ_ERROR) {
-        return s_ask_old_node (self);
-    }
     const int taken = code ? code : s_take (self);
     if (self->referrals.bytes == 0) {
         return code; // The caller gets the group's own reply.

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "base/dt_level.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "transport/protocol/protocol_index.h"
@@ -84,7 +83,7 @@ void client_handover_raise (const client_handover_t *self,
                   RISK ", because the index of its new group could not be raised (%s). Run dtctl "
                        "--group %" PRIu32 " raise-index %" PRIu64
                        ", which needs the permission `admin` on the root, "
-                       "feature level 10, and no running move",
+                       "and no running move",
                   dt_code_text (code), self->to, wanted);
     }
 }
@@ -130,8 +129,7 @@ void client_handover_separate (const client_handover_t *self, uint64_t from_inde
         return;
     }
     const uint64_t index = protocol_index_apart (self->to, present, from_index);
-    // Below level 11, a raise would end the way back to an older version.
-    if (index <= present || client_handover_level (self) < DT_LEVEL_CORRECTIONS ||
+    if (index <= present ||
         (s_is_unused (self, options) &&
          dt_client_raise_index (self->client, index, &options, NULL) == DT_SUCCESS) ||
         protocol_index_is_far (from_index, present)) {

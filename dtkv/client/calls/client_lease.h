@@ -6,8 +6,7 @@
 #include "dtkv/client/dt_client_lease.h"
 
 // Like dt_client_session_open_as_async, but the session belongs to no principal
-// (docs/internals/PROTOCOL.md, session_open_as). Below feature level 10 it belongs to the caller's
-// principal. A node of version 0.2.0 refuses the request with DT_CLIENT_REQ_ERROR.
+// (docs/internals/PROTOCOL.md, session_open_as).
 int client_session_open_shared_async (dt_client_t *self, uint64_t id, uint64_t ttl_ms,
                                       const dt_call_options_t *options, dt_callback_t *callback,
                                       void *user);

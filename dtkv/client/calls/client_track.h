@@ -8,7 +8,6 @@
 #include "transport/protocol/protocol_changed.h"
 
 // Have the group keep the index of the last change at or below a path. Repeating this changes nothing.
-// The request raises the group's feature level unless a result had `is_told` set.
 int client_track_async (dt_client_t *self, dt_bytes_t path, dt_callback_t *callback, void *user);
 
 // Have the group stop tracking a path, if it does.

@@ -575,21 +575,20 @@ int client_versions_diff (dt_client_t *client, dt_bytes_t path, dt_versions_diff
     }
     s_walk_t walk = s_walk (client, path, options);
     s_page_t page = {0};
-    // Nodes up to 0.4.0 refuse the last two elements.
-    const bool has_doubt = !diff.is_undo && (moment.early_ms || moment.late_ms || margin_ms);
     while (s_next (&walk)) {
-        client_element_t body[] = {{0},
-                                   client_as_number (diff.index),
-                                   client_as_number (client_versions_mode (diff)),
-                                   s_after (&walk, diff.after),
-                                   client_as_number (PROTOCOL_PARTS_PAGE),
-                                   client_as_number (moment.kind),
-                                   client_as_number (moment.least),
-                                   client_as_number (moment.most),
-                                   client_as_number (moment.early_ms + margin_ms),
-                                   client_as_number (moment.late_ms + margin_ms)};
+        client_element_t body[] = {
+            {0},
+            client_as_number (diff.index),
+            client_as_number (client_versions_mode (diff)),
+            s_after (&walk, diff.after),
+            client_as_number (PROTOCOL_PARTS_PAGE),
+            client_as_number (moment.kind),
+            client_as_number (moment.least),
+            client_as_number (moment.most),
+            client_as_number (diff.is_undo ? 0 : moment.early_ms + margin_ms),
+            client_as_number (diff.is_undo ? 0 : moment.late_ms + margin_ms)};
         if ((diff.after.bytes == 0 || s_locate (&walk, diff.after) <= 0) &&
-            s_ask (&walk, DT_OPERATION_VERSIONS_DIFF, body, has_doubt ? 10 : 8, 3)) {
+            s_ask (&walk, DT_OPERATION_VERSIONS_DIFF, body, 10, 3)) {
             s_merge (&page, &walk);
         }
     }

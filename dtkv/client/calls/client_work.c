@@ -46,7 +46,7 @@ typedef struct {
     const dt_queue_flow_t *flow;
 } s_change_t;
 
-// The further settings are sent only if one is given, because they need feature level 11.
+// The further settings are sent only if one is given.
 static int s_set_async (dt_client_t *self, const dt_queue_name_t *queue, s_change_t change,
                         uint64_t offset, const dt_call_options_t *options, dt_callback_t *callback,
                         void *user)

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/wire/client_body.h"
 #include "transport/protocol/protocol.h"
 
@@ -374,59 +373,4 @@ bool client_watch_read_stop (dt_bytes_t bytes, client_stop_t *stop)
         stop->is_move = msgpack_cursor_bool (&cursor);
     }
     return cursor.rc == 0;
-}
-
-// --- nodes that ignore the parts -----------------------------------------------------------------
-
-void client_watch_write_list (dt_buffer_t *out, dt_bytes_t path)
-{
-    msgpack_write_array (out, 2);
-    msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
-    msgpack_write_uint (out, DT_RECURSIVE | DT_MOUNTS_ONLY);
-}
-
-static bool s_leads_away (const dt_node_t *node)
-{
-    uint32_t group;
-    return dt_node_group (node, &group) && group != 0;
-}
-
-static bool s_is_before (dt_bytes_t name, dt_bytes_t bound)
-{
-    const size_t common = name.bytes < bound.bytes ? name.bytes : bound.bytes;
-    const int order = common ? memcmp (name.data, bound.data, common) : 0;
-    return order ? order < 0 : name.bytes < bound.bytes;
-}
-
-// [ [ [ name, node ] ... ], next, count ]
-bool client_watch_lists_mount (dt_bytes_t body, const dt_range_t *range)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
-    s_array (&cursor, 1);
-    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
-        const uint32_t more = s_array (&cursor, 2);
-        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
-        const uint8_t *dot = path.bytes ? memchr (path.data, '.', path.bytes) : NULL;
-        const dt_bytes_t child = dt_bytes (path.data, dot ? (size_t) (dot - path.data) : path.bytes);
-        dt_node_t node;
-        if (client_read_node (&cursor, &node, NULL) && cursor.rc == 0 && s_leads_away (&node) &&
-            (!range || (!s_is_before (child, range->from) &&
-                        (range->to_end || s_is_before (child, range->to))))) {
-            return true;
-        }
-        s_skip (&cursor, more);
-    }
-    return false;
-}
-
-bool client_watch_pushes_mount (dt_bytes_t items, uint32_t count, dt_bytes_t path)
-{
-    dt_iterator_t changes = {items.data, (const uint8_t *) items.data + items.bytes, count, false};
-    for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
-        if (change.has_node && s_leads_away (&change.node) && change.path.bytes > path.bytes) {
-            return true;
-        }
-    }
-    return false;
 }

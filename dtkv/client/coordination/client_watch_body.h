@@ -1,4 +1,4 @@
-// client_watch_body - what watches ask and are told, as bytes (docs/PROTOCOL.md, section
+// client_watch_body - what watches ask and are told, as bytes (docs/internals/PROTOCOL.md, section
 // "Watches").
 //
 // Pure. What comes from a node is checked here once, whole, before anything of it is believed.
@@ -23,12 +23,6 @@ void client_watch_write_close (dt_buffer_t *out, uint64_t stream);
 void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_options_t *options,
                              const dt_range_t *range, bool initial, const uint64_t *after,
                              bool resumes, dt_bytes_t parts);
-// Which mount points are below a path?
-void client_watch_write_list (dt_buffer_t *out, dt_bytes_t path);
-
-// Whether the answer to that, or some items of a push, have a mount point that hides a watched subtree.
-bool client_watch_lists_mount (dt_bytes_t body, const dt_range_t *range);
-bool client_watch_pushes_mount (dt_bytes_t items, uint32_t count, dt_bytes_t path);
 
 // What a node says about parts (client_watch_cursor.h), one after the other.
 typedef struct {

@@ -84,11 +84,9 @@ void client_watch_events_prepare (client_watch_events_t *self, client_watch_sour
 {
     client_watch_state_t *state = &source->state;
     dt_buffer_clear (&state->parts);
-    self->is_alone &= !source->was_ready;
-    if (!(self->options.filters & DT_WATCH_MOVES) && !self->is_alone) {
+    if (!(self->options.filters & DT_WATCH_MOVES)) {
         client_merge_write_request (&self->merge, source->lane, &state->parts);
     }
-    state->needs_parts = self->merge.parts.count > 1;
     state->patience = client_merge_patience (&self->merge, source->lane);
 }
 
@@ -233,10 +231,7 @@ static void s_take_trouble (client_watch_events_t *self, client_watch_source_t *
     if (self->last.code != 0) {
         return;
     }
-    if (event->kind == DT_WATCH_GAP && event->code == DT_UNKNOWN_OPERATION) {
-        self->is_alone = true;
-        s_miss (self, DT_MOVED, 0);
-    } else if (event->kind == DT_WATCH_GAP) {
+    if (event->kind == DT_WATCH_GAP) {
         s_miss (self, event->code, is_top ? event->oldest_index : 0);
     } else if (event->kind == DT_WATCH_AWAY) {
         self->notice = event->code == DT_TOO_MANY_WATCHES ? *event : self->notice;
@@ -441,12 +436,6 @@ const char *client_watch_events_message (const client_watch_events_t *self)
         const client_watch_source_t *source = lane->stream;
         if (source && source->state.limit) {
             return source->state.limit;
-        }
-        if (source && source->state.phase == CLIENT_WATCH_LIVE &&
-            (source->state.has_mounts || self->is_alone)) {
-            return "a subtree is mounted below the path, and the nodes are too old to include it "
-                   "in "
-                   "this watch; upgrade them, or watch each mount point separately";
         }
     }
     return client_merge_is_in_doubt (&self->merge) ? "the watch waits for a transaction that is in "

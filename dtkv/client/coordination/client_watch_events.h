@@ -22,7 +22,6 @@ typedef struct {
     dt_range_t range;           // Its names are owned.
     bool is_ranged;
     bool stays;    // It ends if the watched path leaves its group.
-    bool is_alone; // A group has only nodes that ignore the parts, so the next stream is sent none.
     bool has_kept; // A write has been taken from its stream and kept back. The caller resets this.
     client_merge_t merge;
     uint64_t serial;  // Counts replies.

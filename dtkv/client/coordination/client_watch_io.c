@@ -50,7 +50,6 @@ static const s_request_t s_requests[] = {
     [CLIENT_WATCH_SEND_OPEN] = {PROTOCOL_WATCH_OPEN, CLIENT_WATCH_OPEN_LIMIT_MS},
     [CLIENT_WATCH_SEND_ADD] = {PROTOCOL_WATCH_ADD, CLIENT_WATCH_OPEN_LIMIT_MS},
     [CLIENT_WATCH_SEND_ACK] = {PROTOCOL_WATCH_ACK, CLIENT_WATCH_ACK_LIMIT_MS},
-    [CLIENT_WATCH_SEND_LIST] = {PROTOCOL_LIST, CLIENT_WATCH_OPEN_LIMIT_MS},
 };
 
 // NONE stands for the end of a stream, whose answer nobody waits for.
@@ -467,7 +466,7 @@ static int s_referral (dt_client_t *client, uint32_t link, const dt_result_t *re
 bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const dt_result_t *reply)
 {
     uint32_t number = ((uint32_t) id & ~CLIENT_ID_IS_WATCH) >> 2;
-    client_watch_send_t sent = id & 3 ? (client_watch_send_t) (id & 3) : CLIENT_WATCH_SEND_LIST;
+    client_watch_send_t sent = (client_watch_send_t) (id & 3);
     bool known = (id & CLIENT_ID_IS_WATCH) && number < self->watch_count && self->watches[number];
     dt_watch_t *watch = known ? self->watches[number] : NULL;
     s_stream_t *stream = watch ? watch->streams : NULL;

@@ -194,16 +194,6 @@ static void s_limited (client_watch_state_t *self, int64_t now_ms, unsigned node
     self->tells_limit |= self->limited == nodes;
 }
 
-// Other nodes may have been upgraded.
-static void s_too_old (client_watch_state_t *self, int64_t now_ms, unsigned nodes)
-{
-    self->failures = 0; // The node has answered, so the next one is asked at once.
-    client_watch_state_lost (self, now_ms, DT_MOVED);
-    if (++self->too_old >= nodes) {
-        s_miss (self, DT_UNKNOWN_OPERATION);
-    }
-}
-
 static void s_lower (uint64_t *index, uint64_t limit)
 {
     *index = *index < limit ? *index : limit;
@@ -413,9 +403,6 @@ static void s_pushed (client_watch_state_t *self, int64_t now_ms, const dt_resul
         if (ahead) {
             code = DT_MALFORMED;
         } else if (self->phase == CLIENT_WATCH_LIVE) {
-            self->has_mounts |=
-                self->is_blind && push.items.bytes > 0 &&
-                client_watch_pushes_mount (push.items, push.count, self->options.path);
             s_note_settled (self, &push, reply->index);
             code = s_take_push (self, &push, reply->body.bytes, reply->index);
             code = code || push.stop.bytes == 0 ? code : s_take_stop (self, &push);
@@ -465,16 +452,6 @@ static void s_added (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
         client_watch_state_end (self, code);
         return;
     }
-    const bool ignores_parts =
-        self->parts.bytes > 0 &&
-        !client_watch_read_parts (reply->body, &(uint32_t){0}, &(dt_bytes_t){0});
-    if (ignores_parts && self->needs_parts) {
-        s_too_old (self, now_ms, nodes);
-        return;
-    }
-    self->is_blind = ignores_parts && self->options.depth == DT_WATCH_SUBTREE;
-    self->has_mounts = false;
-    self->lists_mounts = self->is_blind && !self->wants_state; // A state shows them by itself.
     self->horizon = self->asks ? UINT64_MAX : reply->index;
     if (!self->wants_state && self->has_index && reply->index < self->index &&
         !self->options.awaits) {
@@ -529,12 +506,7 @@ void client_watch_state_reply (client_watch_state_t *self, int64_t now_ms, unsig
     if (!client_watch_state_is_served (self)) {
         return;
     }
-    if (sent == CLIENT_WATCH_SEND_LIST) {
-        self->answer_ms = INT64_MAX;
-        self->has_mounts |=
-            reply->code == DT_SUCCESS &&
-            client_watch_lists_mount (reply->body, self->ranged ? &self->range : NULL);
-    } else if (s_is_refusal (reply->code) && !s_seeks_host (self, reply->code)) {
+    if (s_is_refusal (reply->code) && !s_seeks_host (self, reply->code)) {
         s_refused (self, now_ms, nodes, reply->code);
     } else if (reply->code == DT_TOO_MANY_WATCHES) {
         s_limited (self, now_ms, nodes, reply->message);
@@ -604,10 +576,6 @@ client_watch_send_t client_watch_state_next (client_watch_state_t *self, int64_t
         return waits ? CLIENT_WATCH_SEND_NONE
                      : s_ask (self, now_ms, CLIENT_WATCH_OPEN_LIMIT_MS, CLIENT_WATCH_SEND_ADD);
     case CLIENT_WATCH_LIVE:
-        if (self->lists_mounts && !waits) {
-            self->lists_mounts = false;
-            return s_ask (self, now_ms, CLIENT_WATCH_OPEN_LIMIT_MS, CLIENT_WATCH_SEND_LIST);
-        }
         if (self->asks && !waits) {
             self->asks = false;
             return s_ask (self, now_ms, CLIENT_WATCH_OPEN_LIMIT_MS, CLIENT_WATCH_SEND_ADD);
@@ -646,9 +614,6 @@ void client_watch_state_write (const client_watch_state_t *self, client_watch_se
                                 self->has_index ? &self->index : NULL, s_resumes (self),
                                 dt_bytes (self->parts.data, self->parts.bytes));
         break;
-    case CLIENT_WATCH_SEND_LIST:
-        client_watch_write_list (body, self->options.path);
-        break;
     default:
         client_watch_write_ack (body, self->stream, self->acked_seq);
         break;
@@ -667,7 +632,7 @@ int64_t client_watch_state_due (const client_watch_state_t *self)
         if (self->answer_ms != INT64_MAX) {
             return self->answer_ms;
         }
-        return self->phase == CLIENT_WATCH_ADDING || self->asks || self->lists_mounts || s_must_ack (self) ? 0
+        return self->phase == CLIENT_WATCH_ADDING || self->asks || s_must_ack (self) ? 0
                                                                                      : self->due_ms;
     default:
         return INT64_MAX;

@@ -52,7 +52,6 @@ typedef enum {
     CLIENT_WATCH_SEND_OPEN,
     CLIENT_WATCH_SEND_ADD, // LIVE: of no watch, which asks how far the node is
     CLIENT_WATCH_SEND_ACK,
-    CLIENT_WATCH_SEND_LIST, // of the mount points, at a node that ignores the parts
 } client_watch_send_t;
 
 // Events that came together and wait for the user.
@@ -94,17 +93,12 @@ typedef struct {
     bool at_target;  // while arriving: that group is the one that is asked
     unsigned hops;   // answers since it was last live that have only shown the way
 
-    // Its share of a watch over several groups. The caller sets the first four.
+    // Its share of a watch over several groups. The caller sets the first three.
     dt_buffer_t parts; // that option; empty if it is not to be sent
-    bool needs_parts;  // a node that ignores them cannot serve it
     unsigned patience; // so many hops it waits for a part that is on its way
     uint64_t serial;   // for the pieces that come next
     dt_buffer_t stop;  // with which it has ended; or empty
     uint64_t horizon;  // the group's index after the last ask; UINT64_MAX: not known yet
-    bool is_blind;     // the node ignores the parts, and the watch covers a whole subtree
-    bool lists_mounts; // that node is yet to be asked for its mount points
-    bool has_mounts;   // and it has one below the path
-    unsigned too_old;  // nodes that could not serve it without the parts
     client_settled_t entries; // that are still to come
 
     // What has come.

@@ -26,7 +26,7 @@ struct dt_value {
 typedef enum {
     CLIENT_FLAW_NONE,
     CLIENT_FLAW_BELOW, // The culprit has a flaw of its own.
-    CLIENT_FLAW_MOUNT, // Only nodes of version 0.3.0 and earlier show a mount point.
+    CLIENT_FLAW_MOUNT, // The node has shown a mount point in place of its subtree.
     CLIENT_FLAW_TYPES,
     CLIENT_FLAW_NAME,
 } client_flaw_t;

@@ -183,8 +183,7 @@ static void s_explain (const client_entry_t *entry, dt_bytes_t path, dt_mirror_s
     }
     status->code = flaw == CLIENT_FLAW_MOUNT ? DT_MOVED : DT_MALFORMED;
     snprintf (status->message, sizeof status->message, "%.*s %s", bytes, (char *) shown.data,
-              flaw == CLIENT_FLAW_MOUNT ? "is a mount point, and the nodes are too old to include "
-                                          "it; upgrade them, or choose a path within one group"
+              flaw == CLIENT_FLAW_MOUNT ? "is a mount point; choose a path within one group"
               : flaw == CLIENT_FLAW_TYPES
                   ? "is not a valid description of types; correct or remove it"
                   : "and another entry of its directory have the same name; remove one of them");

@@ -40,14 +40,9 @@ bool client_result_extra (const dt_result_t *result, uint64_t key, msgpack_curso
 int dt_result_reason (const dt_result_t *result)
 {
     msgpack_cursor_t cursor;
-    if (!result) {
-        return 0;
-    }
-    if (client_result_extra (result, PROTOCOL_EXTRA_REASON, &cursor)) {
-        return (int) msgpack_cursor_uint_max (&cursor, UINT16_MAX);
-    }
-    return protocol_old_reason (result->code,
-                                (msgpack_slice_t){result->message.data, result->message.bytes});
+    return result && client_result_extra (result, PROTOCOL_EXTRA_REASON, &cursor)
+               ? (int) msgpack_cursor_uint_max (&cursor, UINT16_MAX)
+               : 0;
 }
 
 bool client_result_stages (const dt_result_t *result, protocol_stages_t *stages)
