@@ -31,7 +31,7 @@ static int s_ask_replica (s_check_t *self, backup_replica_t replica, backup_why_
                        &self->status, (msgpack_slice_t){self->body.data, self->body.bytes})) {
         rc = backup_why (why, DT_ERR_MALFORMED, "its reply is malformed");
     }
-    // A group cannot take part in a move before all of its members know the operation.
+    // An application's state machine takes no part in moves.
     return rc == DT_ERR_UNKNOWN_OPERATION ? 0 : rc;
 }
 

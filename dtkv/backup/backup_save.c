@@ -288,8 +288,7 @@ static void s_check_mounts (s_save_t *self, bool is_last)
                 dt_log_error (self->env, BACKUP_LOG_PART,
                               "%s. If a mount or unmount was interrupted, run that command again. "
                               "After a revival or a restore, dtctl cluster names the repair. "
-                              "If the group's nodes are older than 0.3.0, upgrade them, or use "
-                              "dtctl backup save. Only if the group is lost and dtctl group "
+                              "Only if the group is lost and dtctl group "
                               "revive finds no replica, use dtctl unmount --force",
                               why.text);
             }

@@ -64,7 +64,7 @@ typedef struct {
                  uint64_t offset, dt_buffer_t *piece, backup_why_t *why);
 
     // Send subtree_status as a linearizable read, and append the body of the reply to `body`.
-    // DT_ERR_UNKNOWN_OPERATION: the node is too old to know that request.
+    // DT_ERR_UNKNOWN_OPERATION: the group's state machine does not know that request.
     int (*ask_moves) (void *context, backup_replica_t replica, dt_buffer_t *body,
                       backup_why_t *why);
 
@@ -73,7 +73,7 @@ typedef struct {
 
     // Send topic_file_read with the body `request`, and append the body of the reply to `body`.
     // DT_ERR_AGAIN: the replica has deleted the blocks, but a new snapshot may be taken there.
-    // DT_ERR_TOO_BIG: the node is too old for so many blocks, or the link too slow.
+    // DT_ERR_TOO_BIG: the link is too slow for so many blocks.
     int (*ask_blocks) (void *context, backup_replica_t replica, const dt_buffer_t *request,
                        dt_buffer_t *body, backup_why_t *why);
 

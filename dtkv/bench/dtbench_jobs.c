@@ -14,7 +14,7 @@
 #define OTHER DTBENCH_JOBS_ROOT ".other"
 
 enum {
-    FULL_KEYS = 1000000, // Also the most keys that a release compares or removes in one request.
+    FULL_KEYS = 1000000, // Also the most keys that a node compares in one request.
     BATCH_KEYS = 1000,
     BATCH_BYTES = 1000000,
     BATCHES_IN_FLIGHT = 4,
@@ -281,16 +281,9 @@ static uint32_t s_remove_below (dtbench_heavy_t *self, const char *directory, ui
     return code;
 }
 
-// Nodes of release 0.2.0 remove at most a million keys at a time.
 static uint32_t s_remove_keys (dtbench_heavy_t *self, uint64_t *removed)
 {
-    uint32_t code = s_remove_below (self, KEYS, UINT32_MAX, removed);
-    if (code == DT_BATCH_TOO_LARGE) {
-        code = DT_SUCCESS;
-        for (uint32_t end = 0; code == DT_SUCCESS && end < self->options->key_count;) {
-            code = s_remove_below (self, KEYS, end += FULL_KEYS, removed);
-        }
-    }
+    const uint32_t code = s_remove_below (self, KEYS, UINT32_MAX, removed);
     self->has_keys = self->has_keys && code != DT_SUCCESS;
     return code;
 }

@@ -151,13 +151,12 @@ void dtctl_fail_set_context (const dtctl_command_t *command, const char *text)
 // A guard usually comes from the environment, so the user may not know that there is one.
 static void s_hint_guard (dt_buffer_t *text, int code)
 {
-    if (*s_guard && (code == DT_FENCED || code == DT_SPANS_GROUPS)) {
+    if (*s_guard && code == DT_FENCED) {
         dt_buffer_printf (text,
-                          "; writes are guarded by the lock %s (DTCTL_GUARD or --guard), %s; to "
-                          "write without the guard, unset DTCTL_GUARD or give --guard none",
-                          s_guard,
-                          code == DT_FENCED ? "and are refused once that lock is no longer held"
-                                            : "which must be in the keys' group below feature level 11");
+                          "; writes are guarded by the lock %s (DTCTL_GUARD or --guard), and are "
+                          "refused once that lock is no longer held; to write without the guard, "
+                          "unset DTCTL_GUARD or give --guard none",
+                          s_guard);
     }
 }
 

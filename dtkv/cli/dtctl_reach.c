@@ -3,9 +3,6 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "base/dt_level.h"
-#include "dtkv/service/cluster/admin_level.h"
-
 static atomic_bool s_lacks_key;
 
 bool dtctl_reach_lacks_key (void)
@@ -44,23 +41,4 @@ admin_cluster_source_t dtctl_view_source (const dtctl_t *self, uint32_t flags)
                                     .context = (void *) self,
                                     .flags = flags,
                                     .timeout_ms = self->timeout_ms};
-}
-
-uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group)
-{
-    const admin_cluster_source_t source = dtctl_view_source (self, 0);
-    return admin_level_of_group (&source, group);
-}
-
-bool dtctl_level_warn_of_delay (dtctl_t *self, uint32_t group)
-{
-    const uint32_t level = dtctl_level_of_group (self, group);
-    const bool is_delay = level > 0 && level < DT_LEVEL_WALL_TIME;
-    if (is_delay) {
-        dtctl_complain ("warning: the topic's group is below feature level %d, so the time of day "
-                        "was stored as a delay, which fires late after an outage. Upgrade all "
-                        "nodes, run dtctl level raise, and then set or move the timer again",
-                        DT_LEVEL_WALL_TIME);
-    }
-    return is_delay;
 }

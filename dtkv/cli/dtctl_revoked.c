@@ -98,7 +98,7 @@ static void s_note_feed (s_survey_t *self, dt_bytes_t path)
                         name, protocol_revoked_text (bits), name);
     } else if (bits) {
         dtctl_complain ("warning: the change feed %s is not stopped yet, although %s; if that "
-                        "lasts, run dtctl level raise, or dtctl topic set %s --no-source",
+                        "lasts, run dtctl topic set %s --no-source",
                         name, protocol_revoked_text (bits), name);
     }
 }
@@ -128,10 +128,6 @@ static void s_note_timers (s_survey_t *self, dt_bytes_t path)
         dtctl_complain ("note: %" PRIu64 " timers of %s are held, because their principals may not "
                         "publish there; to take them over, run dtctl timer resume %s",
                         self->held, name, name);
-    } else if (self->bits) {
-        dtctl_complain ("warning: %" PRIu64 " timers of %s will fire, although their principals "
-                        "may not publish there; to hold them, run dtctl level raise",
-                        self->held, name);
     }
     if (self->timers >= TIMERS_MAX) {
         dtctl_complain ("note: only %d timers were checked; dtctl timer list shows which are held",
@@ -178,7 +174,7 @@ static void s_left_out (void *user, dt_bytes_t path, uint32_t group, int code)
     }
 }
 
-// A client that may not list the topics is not told of them, and neither is that of an older node.
+// A client that may not list the topics is not told of them.
 void dtctl_revoked_note (dtctl_t *self, const char *rule, dt_bytes_t lost)
 {
     s_survey_t survey = {.dtctl = self,

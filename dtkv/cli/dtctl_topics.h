@@ -12,7 +12,7 @@
 int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_result_t **result_p);
 
 // If there is a topic at or below a path, print "PATH is a topic; " and the consequence on standard
-// error, and return true. False also if the topics cannot be listed, as on an older node.
+// error, and return true. False also if the topics cannot be listed.
 bool dtctl_note_topic (dtctl_t *self, dt_bytes_t path, const char *consequence);
 
 // Check the name of a consumer. Returns 0, or an exit code after complaining.

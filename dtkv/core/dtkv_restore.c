@@ -34,7 +34,6 @@ struct dtkv_restore {
     dt_buffer_t foreseen_path;  // Scratch space of s_foresee.
     uint32_t *foreseen_bytes;   // Owned. The parent_bytes of foreseen_path.
     uint32_t depth;             // parents known; 0 before the root
-    bool lock_empty;            // The last node was a lock, so a contender should come.
     dtkv_session_t *session;    // whose replies are being read
     uint64_t seq;               // of the last reply read
     uint32_t replies_left;      // of the session
@@ -287,8 +286,6 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
     dtkv_tree_attach (tree, parent, path->data, path->bytes, node);
     DTKV_CALL (DTKV_SAVING_ORDER, hooks->count_node, tree, node, is_hidden, false);
     dtkv_directory_t *below = dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
-    tree->had_empty_lock |= self->lock_empty && !dtkv_node_is_lock (&parent->node);
-    self->lock_empty = below && dtkv_node_is_lock (node) && !is_hidden;
     if (dtkv_node_is_mount (node) &&
         dtkv_bytes_compare (path->data, path->bytes, tree->hidden.path.data,
                             tree->hidden.path.bytes) == 0) {
@@ -460,7 +457,6 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
         return DT_ERR_CORRUPT;
     }
     DTKV_CALL (DTKV_ENTRY_ORDER, hooks->follow_level, self->store);
-    self->store->tree.had_empty_lock |= self->lock_empty;
     self->complete = true;
     return DTKV_END_BYTES;
 }

@@ -47,8 +47,7 @@ static int s_greet (dtd_backup_source_t *self, raft_call_t call)
         backup_queue_push (&self->silent, call.node_id);
         dt_buffer_deinit (&self->reply.body);
         // Unlike a timeout, this says nothing about whether the node is behind.
-        self->reply = (raft_call_reply_t){.code = DT_ERR_CLOSED,
-                                          .text = "it does not answer, or is older than 0.3.0"};
+        self->reply = (raft_call_reply_t){.code = DT_ERR_CLOSED, .text = "it does not answer"};
     } else if (code == 0) {
         backup_queue_push (&self->reached, call.node_id);
     }

@@ -52,7 +52,7 @@ static bool s_may_continue (s_listing_t *self)
     return !self->is_cut;
 }
 
-// These series do not count towards the limits, so a limit that was enough for version 0.3.0 still is.
+// These series do not count towards the limits.
 // A wrong 0 would make an autoscaler remove workers, so an age that cannot be read is left out.
 static void s_add_waiting (s_listing_t *self, const dt_queue_name_t *name, const dt_topic_t *topic,
                            const dt_queue_t *queue)

@@ -278,10 +278,7 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "holds_in_doubt", tree->cross->holds.doubtful);
     protocol_status_add_uint (map, "hold_bytes", tree->cross->holds.memory);
     protocol_status_add_uint (map, "broken_promises", dtkv_store_broken_promises (store));
-    protocol_status_add_text (map, "downgrade_obstacle",
-                              tree->versions && tree->versions->had_long_rename ? "long rename"
-                              : tree->had_empty_lock                            ? "empty lock"
-                                                                                : "");
+    protocol_status_add_text (map, "downgrade_obstacle", "");
     const bool has_offset = tree->index_offset > 0;
     if (has_offset) {
         protocol_status_add_uint (map, "index_offset", tree->index_offset);

@@ -66,7 +66,6 @@ static bool s_read (const uint8_t *data, size_t bytes, raft_host_t *host)
     if (!s_read_groups (&cursor, host)) {
         return false;
     }
-    host->is_older = elements == 2;
     for (uint32_t i = 2; i < elements && cursor.rc == 0; i++) {
         msgpack_cursor_t element = cursor;
         host->level = i == 3 ? (uint32_t) msgpack_cursor_uint (&element) : host->level;

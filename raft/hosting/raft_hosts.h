@@ -34,7 +34,6 @@ typedef struct {
     uint32_t *groups; // owned, ascending
     uint32_t count;
     uint32_t level; // 0 if it is below 11.
-    bool is_older; // It has sent no question, so it is older than 0.3.0.
 } raft_host_t;
 
 typedef struct {

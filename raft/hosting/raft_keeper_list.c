@@ -7,8 +7,7 @@
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_revival.h"
 
-enum { ELSEWHERE_MAX = 65536 }; // As many groups as a cluster can have.
-enum { NAMED_MAX = 32 };        // Groups in one line of the log.
+enum { NAMED_MAX = 32 }; // Groups in one line of the log.
 
 #define WARN_AGAIN_NS (10 * INT64_C (1000000000))
 
@@ -54,27 +53,6 @@ static void s_write_entry (raft_keeper_t *self, const group_entry_t *entry, dt_b
     msgpack_write_text (body, s_state_name (state));
     msgpack_write_text (body,
                         failure ? dt_error_text (failure) : s_hint (self, entry->group_id, state));
-}
-
-// Write the groups that older nodes host and this node does not. Returns their number.
-static uint32_t s_write_elsewhere (const raft_keeper_t *self, dt_buffer_t *body)
-{
-    uint32_t listed = 0;
-    for (uint32_t i = 0; i < self->hosts.count; i++) {
-        const raft_host_t *host = &self->hosts.nodes[i];
-        for (uint32_t at = 0; host->is_older && at < host->count && listed < ELSEWHERE_MAX; at++) {
-            if (!raft_keeper_hosts (self, host->groups[at])) {
-                msgpack_write_array (body, 5);
-                msgpack_write_uint (body, host->groups[at]);
-                msgpack_write_text (body, PROTOCOL_GROUP_ELSEWHERE);
-                msgpack_write_text (body, "");
-                msgpack_write_uint (body, host->node_id);
-                msgpack_write_text (body, host->service);
-                listed++;
-            }
-        }
-    }
-    return listed;
 }
 
 // The lowest id above `after` of a group that other nodes host and this one does not; or 0.
@@ -131,9 +109,6 @@ void raft_keeper_list (raft_keeper_t *self, const raft_keeper_request_t *request
             s_write_entry (self, &entries[i], &items);
             listed++;
         }
-    }
-    if ((flags & PROTOCOL_GROUP_LIST_OLDER) && !lists_hidden) {
-        listed += s_write_elsewhere (self, &items);
     }
     if (request->asked->clients && request->asked->clients[0].predates_topics) {
         s_warn_of_old_backup (self);

@@ -12,16 +12,8 @@ static const struct {
     uint32_t level;
     bool can_go_back;
 } s_cases[] = {
-    {"0.1.0", "0.1.0", DT_LEVEL_FIRST, false},
-    {"0.2.0", "0.1.0", DT_LEVEL_FIRST, true},
-    {"0.2.0", "0.2.0", DT_LEVEL_ABSENT_OK, false},
-    {"0.3.0", "0.1.0", DT_LEVEL_FIRST, true},
-    {"0.3.0", "0.2.0", DT_LEVEL_ATTACHED, true},
-    {"0.3.0", "0.3.0", DT_LEVEL_ATTACHED + 1, false},
-    {"0.4.0", "0.3.0", DT_LEVEL_TOPICS, true},
-    {"0.4.0", "0.4.0", DT_LEVEL_TOPICS + 1, false},
-    {"0.5.0", "0.4.0", DT_LEVEL_CORRECTIONS, true},
-    {"0.6.0", "0.5.0", DT_LEVEL_MANY_RATES, true},
+    {"0.6.0", "0.6.0", DT_LEVEL_MANY_RATES, false},
+    {"0.7.0", "0.6.0", DT_LEVEL_MANY_RATES, true},
     {"0.7.0", "0.7.0", DT_LEVEL_SAFE_DEFAULTS, false},
 };
 

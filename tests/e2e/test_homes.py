@@ -255,7 +255,6 @@ def test_groups_on_other_nodes_are_guarded_and_outlast_the_first(workspace: Work
     guarded.ask(alice, "--group", "3", "put", "-p", "t.a.k", "1", code=DENIED)
     guarded.admin("move-subtree", "t.a.sub.m", "--to", "3")
     guarded.ask(alice, "put", "t.a.sub.m.k", "2")
-    # Node 1 has to ask another node for the level of group 3.
     guarded.admin("group", "add", "4", "--voters", "1")
     guarded.admin("mount", "t.a.sub.m.n", "4")
     document = Path(workspace.path, "document.json")

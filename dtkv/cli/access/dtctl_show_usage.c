@@ -157,9 +157,6 @@ static int s_show_cluster (dtctl_t *self, const char *name, bool is_own)
     const int code = admin_usage_collect (&usage, &source);
     if (code != DT_SUCCESS) {
         admin_usage_deinit (&usage);
-        if (code == DT_DENIED && is_own) {
-            dtctl_complain ("note: nodes of version 0.3.0 cannot show a principal its own usage");
-        }
         return code == DT_DENIED && !is_own
                    ? DTCTL_EXIT_DENIED
                    : dtctl_fail_right ("usage", dt_bytes (NULL, 0), code, "operate");

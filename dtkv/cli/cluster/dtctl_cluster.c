@@ -49,7 +49,7 @@ static void s_show_program (dtctl_output_t *out, const s_program_t *program)
     const char *oldest = known ? admin_level_oldest_version (program->needs, program->version) : "";
     bool can_go_back = known && admin_level_can_go_back (program->needs, program->version);
     // That there is no way back matters during an upgrade, but not in a new cluster.
-    if (known && !can_go_back && !program->is_mixed && !*program->needs.obstacle) {
+    if (known && !can_go_back && !program->is_mixed) {
         dtctl_output_simple (out, "  version %s, level %u", program->version,
                              (unsigned) program->needs.level);
     } else if (*program->version) {
@@ -58,9 +58,6 @@ static void s_show_program (dtctl_output_t *out, const s_program_t *program)
                              : known     ? "cannot go back to an older version"
                                          : "not known whether it can be downgraded",
                              can_go_back ? oldest : "");
-    }
-    if (*program->needs.obstacle) {
-        dtctl_output_simple (out, " (%s)", program->needs.obstacle);
     }
     dtctl_output_simple (out, "\n");
     dtctl_output_text (out, "version", program->version);

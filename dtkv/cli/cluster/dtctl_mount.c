@@ -10,7 +10,6 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/client/dt_client_txn.h"
 #include "dtkv/service/tree/document_marks.h"
-#include "dtkv/service/tree/document_move.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/service/cluster/admin_dispute.h"
@@ -182,8 +181,7 @@ static int dtctl_mount (dtctl_t *self)
         dtctl_complain ("mount %s: nothing was changed; use --repair as described above",
                         self->args.arguments[0]);
         rc = DTCTL_EXIT_PRECONDITION;
-    } else if (code == DT_MOUNT_POINT && dt_result_reason (result) == DT_REASON_MUST_BE_ONE_GROUP &&
-               document_node_keeps_types (DTCTL_CALLER (self), result->group)) {
+    } else if (code == DT_MOUNT_POINT && dt_result_reason (result) == DT_REASON_MUST_BE_ONE_GROUP) {
         rc = s_mount_by_moving (self, path, (uint32_t) group, flags);
     } else if (code == DT_IS_LOCK_NODE) {
         rc = s_fail_lock (self, "mount");

@@ -67,10 +67,6 @@ static int s_list (dtctl_t *self)
 {
     admin_cluster_t view = {0};
     int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH, &view);
-    const admin_cluster_source_t source = dtctl_view_source (self, 0);
-    if (rc == 0 && !view.is_surveyed && admin_hosts_may_be_missing (&source, &view.catalog)) {
-        rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_SURVEY, &view);
-    }
     if (rc != 0) {
         return rc;
     }

@@ -337,10 +337,9 @@ void dtctl_others_name_groups (dtctl_t *ctl, dtctl_others_change_t change,
                   "To replace it in all groups, run dtctl node replace %" PRIu32 " %" PRIu32,
                   node->id, successor);
     } else {
-        snprintf (
-            advice, sizeof advice,
-            "Nodes announce their own addresses to all groups. For a proxy or a node of 0.3.0, "
-            "repeat this command with --group for each of them");
+        snprintf (advice, sizeof advice,
+                  "Nodes announce their own addresses to all groups. For a proxy, "
+                  "repeat this command with --group for each of them");
     }
     dtctl_output_flush (ctl->out);
     if (groups.count > 0) {

@@ -167,43 +167,6 @@ static bool s_removes (const s_work_t *self, uint32_t node_id)
            (self->goal.kind == CLUSTER_PLAN_REMOVE || self->goal.kind == CLUSTER_PLAN_REPLACE);
 }
 
-static void s_warn_of_old_nodes (s_work_t *self)
-{
-    cluster_catalog_t *catalog = &self->reconciler.catalog;
-    service_ids_t old = {0};
-    const admin_cluster_source_t source = dtctl_view_source (self->ctl, 0);
-    if (admin_hosts_check (&source, catalog).group != 0) {
-        dtctl_complain ("warning: the plan leaves out the groups that only nodes older than 0.3.0 "
-                        "host. dtctl node ls lists those nodes");
-    }
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        const cluster_node_t *node = &catalog->nodes[i];
-        if (s_removes (self, node->id) && !node->version[0] && node->state != CLUSTER_NODE_NEW &&
-            node->state != CLUSTER_NODE_REMOVED) {
-            dtctl_complain ("warning: node %" PRIu32 " has never reported its version. If it is "
-                            "older than 0.3.0, it will not learn of its removal. It then keeps its "
-                            "data and answers stale reads until you stop it",
-                            node->id);
-        }
-        if (!admin_hosts_is_old (node->version)) {
-            continue;
-        }
-        if (s_removes (self, node->id)) {
-            dtctl_complain ("warning: node %" PRIu32 " runs version %s, so it will not learn of "
-                            "its removal. It keeps its data and answers stale reads until you "
-                            "stop it",
-                            node->id, node->version);
-        } else {
-            service_ids_add (&old, node->id);
-        }
-    }
-    if (old.count > 0) {
-        dtctl_complain ("warning: a plan may wait or fail until you upgrade %s to version 0.3.0 "
-                        "or later",
-                        service_ids_text (&old, "node"));
-    }
-}
-
 static void s_tell_of_larger_groups (const s_work_t *self)
 {
     const cluster_catalog_t *catalog = &self->reconciler.catalog;
@@ -229,7 +192,6 @@ static int s_submit (s_work_t *self)
     if (self->admitted.id != 0 && self->admitted.state != CLUSTER_NODE_REMOVED) {
         s_introduce (&self->admitted);
     }
-    s_warn_of_old_nodes (self);
     s_tell_of_larger_groups (self);
     if (s_removes (self, reconciler->catalog.backup.node)) {
         dtctl_complain ("warning: node %" PRIu32

@@ -67,9 +67,7 @@ static int s_complain (void *context, const admin_quotas_failure_t *failure)
                   failure->group);
     }
     if (failure->code == DT_UNKNOWN_OPERATION) {
-        dtctl_complain ("%s: quotas are not available: the node runs an older version, or the "
-                        "group is not a key-value store",
-                        action);
+        dtctl_complain ("%s: quotas are not available: the group is not a key-value store", action);
         return DTCTL_EXIT_ERROR;
     }
     if (failure->code == DT_UNKNOWN_GROUP && failure->group == 0 && !failure->result) {

@@ -19,7 +19,7 @@ static int s_complain (service_caller_t *caller, const admin_revival_t *item)
     }
     if (item->code == DT_UNKNOWN_OPERATION) {
         dtctl_complain (
-            "%s: node %" PRIu32 " runs an older version, or runs alone without the "
+            "%s: node %" PRIu32 " runs alone without the "
             "setting `replicate`, or links libdongting-engine instead of libdongting-node",
             action, caller->limits.node_id);
         return DTCTL_EXIT_PRECONDITION;
@@ -161,7 +161,7 @@ static void s_warn (void)
         "    so watchers are told of a gap and must read again.\n"
         "  - A lock, lease or session that only the lost nodes knew is gone. Its holder may go on\n"
         "    working until its next renewal fails, while the lock is granted again.\n"
-        "  - From feature level 12 on, running clients are told that their sessions are lost.\n"
+        "  - Running clients are told that their sessions are lost.\n"
         "  - Topics get new ids, because the offsets of lost messages are given out again. "
         "Readers\n"
         "    must open them again, and jobs whose completion was lost are delivered again.\n"

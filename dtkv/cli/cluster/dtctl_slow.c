@@ -76,11 +76,7 @@ static int s_gather (const admin_roster_t *roster, admin_slow_t *items)
         if (code == DT_SUCCESS) {
             rc = 0;
         } else {
-            dtctl_complain (
-                "node %" PRIu32 ": %s", node->id,
-                code == DT_UNKNOWN_OPERATION
-                    ? "the node runs an older version, which does not record slow requests"
-                    : dt_code_text (code));
+            dtctl_complain ("node %" PRIu32 ": %s", node->id, dt_code_text (code));
         }
     }
     return rc;

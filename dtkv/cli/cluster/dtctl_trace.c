@@ -35,7 +35,7 @@ void dtctl_trace_end (const dtctl_t *self, uint64_t connect_us, const dt_result_
     dt_buffer_deinit (&text);
     if (latency.us[PROTOCOL_STAGE_UNKNOWN] > 0) {
         dtctl_complain ("%s: the node did not report the time spent in each stage: it did not "
-                        "answer, refused the request at once, or runs an older version",
+                        "answer, or refused the request at once",
                         self->command->name);
     }
 }

@@ -145,7 +145,7 @@ static int s_send (s_batch_t *self, size_t first, size_t count)
               self->numbers[first + count - 1]);
     int code = s_call (self, first, count, &result);
     if (code == DT_SPANS_GROUPS && !self->atomic && count > 1) {
-        // A group is below feature level 11. Nothing was done, and the lines are independent.
+        // A stale read cannot span groups. Nothing was done, and the lines are independent.
         dt_result_free (&result);
         rc = s_send (self, first, count / 2);
         return rc ? rc : s_send (self, first + count / 2, count - count / 2);

@@ -5,12 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_level.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
@@ -147,30 +145,6 @@ static int s_put (const dtctl_t *self, dt_bytes_t path, dt_bytes_t value, const 
                : dt_client_put (self->client, path, value, options, result);
 }
 
-// A group at a lower level would ignore --keep-ttl beside a lifetime, and renew the key.
-static int s_check_keeps_ttl (dtctl_t *self, dt_bytes_t path)
-{
-    const dt_call_options_t options = dtctl_call_options (self, 0);
-    dt_result_t *result = NULL;
-    const int code = dt_client_get (self->client, path, &options, &result);
-    if (dtctl_exit_of (code, DT_OUTCOME_NOT_DONE) == DTCTL_EXIT_UNAVAILABLE) {
-        return dtctl_fail_free ("put", path, code, &result);
-    }
-    const uint32_t level = dtctl_level_of_group (self, result ? result->group : self->group);
-    dt_result_free (&result);
-    if (level == 0) {
-        dtctl_complain ("put: nothing was written, because the key's group did not report its "
-                        "feature level; see dtctl level show");
-        return DTCTL_EXIT_UNAVAILABLE;
-    }
-    return level >= DT_LEVEL_CORRECTIONS
-               ? 0
-               : dtctl_usage (self,
-                              "--keep-ttl cannot be combined with --ttl or --owned below feature "
-                              "level %d. Upgrade all nodes, and then run: dtctl level raise",
-                              DT_LEVEL_CORRECTIONS);
-}
-
 static int s_take_choice (dtctl_t *self, document_choice_t *choice)
 {
     const char *type = dtctl_args_value (&self->args, "type");
@@ -264,9 +238,6 @@ static int dtctl_put (dtctl_t *self)
     if (rc == 0) {
         rc = dtctl_take_path (self, self->args.arguments[0], false, &path);
     }
-    if (rc == 0 && keep_ttl && life.temporary) {
-        rc = s_check_keeps_ttl (self, path);
-    }
     if (rc == 0) {
         rc = dtctl_take_value (self, 1, &buffer, &value);
     }
@@ -341,8 +312,7 @@ static int s_show_left (dtctl_t *self)
     uint64_t left_ms = dt_result_left_ms (result);
     dt_result_free (&result);
     if (left_ms == DT_LEFT_UNKNOWN) {
-        dtctl_complain ("ttl: the node runs an older version, which does not report the time left");
-        return DTCTL_EXIT_ERROR;
+        return dtctl_fail_answer ("ttl");
     }
     dt_buffer_t text = {0};
     dtctl_text_duration (&text, left_ms);

@@ -1,7 +1,7 @@
 // dtctl_remove - the command rm.
 //
-// Below feature level 10, a node removes at most batch_items_max nodes in one request. A larger
-// subtree then goes in bites, from the leaves up, with a stack of
+// A subtree that keeps versions can be too large for one request.
+// It then goes in bites, from the leaves up, with a stack of
 // directories: try the whole directory; if that is too much, remove a page of its children and put
 // those that have children of their own on the stack.
 
@@ -16,10 +16,7 @@
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/core/ops/dtkv_types.h"
-#include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/tree/document_move.h"
 #include "transport/protocol/protocol_types.h"
 #include "dtkv/service/tree/document_stored.h"
 
@@ -241,19 +238,6 @@ static int s_permit (dtctl_t *self, dt_bytes_t path, uint64_t below)
     return DTCTL_EXIT_USAGE;
 }
 
-// Whether the list of `top` has a mount point at or below a path. A list that cannot be read has none.
-static bool s_lists_mount (dtctl_t *self, dt_bytes_t top, dt_bytes_t path)
-{
-    client_walk_t walk =
-        client_walk (self->client, top, dtctl_call_options (self, 0), CLIENT_WALK_DEPARTED);
-    bool found = false;
-    while (!found && client_walk_next (&walk)) {
-        found = dtkv_path_is_below (walk.path.data, walk.path.bytes, path.data, path.bytes);
-    }
-    (void) client_walk_end (&walk);
-    return found;
-}
-
 static bool s_lists_lock (dtctl_t *self, dt_bytes_t path)
 {
     const dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE);
@@ -267,18 +251,9 @@ static bool s_lists_lock (dtctl_t *self, dt_bytes_t path)
     return found;
 }
 
-// For --dry-run: fail as the removal would, if the subtree has a lock or a topic. Below feature
-// level 11, a mount point is in the way too.
+// For --dry-run: fail as the removal would, if the subtree has a lock or a topic.
 static int s_check_removable (dtctl_t *self, dt_bytes_t path)
 {
-    const char *start = path.data;
-    const char *dot = memrchr (start, '.', path.bytes);
-    const dt_bytes_t parent = dt_bytes (start, dot ? (size_t) (dot - start) : 0);
-    dtctl_caller_t caller = dtctl_caller (self);
-    if ((s_lists_mount (self, parent, path) || s_lists_mount (self, path, path)) &&
-        !document_node_keeps_types (&caller.base, self->group)) {
-        return dtctl_fail ("rm", path, DT_MOUNT_POINT, NULL);
-    }
     return s_lists_lock (self, path) ? s_fail_lock (path) : s_check_topics (self, path);
 }
 
@@ -315,7 +290,6 @@ static int s_count_values (dtctl_t *self, dt_bytes_t path, const dt_range_t *ran
 {
     const bool names_types = dtkv_types_are_named (&(dtkv_range_t){
         {range->from.data, range->from.bytes}, {range->to.data, range->to.bytes}, range->to_end});
-    dtctl_caller_t caller = dtctl_caller (self);
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_list_t *list = dt_list_range_open (self->client, path, range, &options);
     dt_list_item_t item;
@@ -323,9 +297,8 @@ static int s_count_values (dtctl_t *self, dt_bytes_t path, const dt_range_t *ran
     *count = 0;
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
         if (!(item.node.flags & (DT_NODE_DIRECTORY | DT_NODE_MOUNT))) {
-            const bool stays = !names_types &&
-                               protocol_types_is_segment (item.name.data, item.name.bytes) &&
-                               document_node_keeps_types (&caller.base, dt_list_result (list)->group);
+            const bool stays =
+                !names_types && protocol_types_is_segment (item.name.data, item.name.bytes);
             ++*(stays ? spared : count);
         }
     }

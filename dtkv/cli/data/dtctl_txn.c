@@ -9,7 +9,6 @@
 #include "dtkv/cli/data/dtctl_txn.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/service_retry.h"
@@ -326,15 +325,10 @@ static int s_send (dtctl_t *self, txn_t *txn)
     }
     const txn_statement_t *item;
     dt_result_t each;
-    bool sets_time_of_day = false;
     for (size_t number = 1; readable && (item = txn_results_next (&results, &each)); number++) {
         s_print (self, txn, item, number, &each);
-        sets_time_of_day |= txn_has (item, TXN_AT);
     }
     readable = readable && !results.is_cut;
-    if (done && readable && sets_time_of_day) {
-        (void) dtctl_level_warn_of_delay (self, result->group);
-    }
     const txn_statement_t *failed = txn_culprit (txn, result);
     int rc = results.holds ? DTCTL_EXIT_OK : DTCTL_EXIT_ELSE;
     if (failed) {

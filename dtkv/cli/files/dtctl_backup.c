@@ -18,7 +18,6 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/files/dtctl_source.h"
-#include "dtkv/service/cluster/admin_hosts.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
 
@@ -140,24 +139,6 @@ static int s_take_recipients (dtctl_t *self, curve_key_t keys[BACKUP_RECIPIENTS_
     return rc;
 }
 
-static void s_note_older_cluster (const cluster_catalog_t *catalog)
-{
-    bool has_peers = false;
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        const cluster_node_t *node = &catalog->nodes[i];
-        if (node->is_up && !admin_hosts_is_old (node->version)) {
-            return;
-        }
-        has_peers = has_peers || node->peer[0];
-    }
-    if (has_peers) {
-        dtctl_complain (
-            "note: the nodes are older than 0.3.0, and cannot list the nodes that share "
-            "no group with them. If such a node has a group that is not mounted, add "
-            "the node to --endpoint, or that group is not in the backup");
-    }
-}
-
 // A backup with defects does not reset the alert for old backups.
 static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *manifest,
                            bool is_stream)
@@ -169,7 +150,6 @@ static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *mani
         s_show_whole (source->ctl, manifest, !has_defects);
     }
     save_source_note_gaps (&source->save);
-    s_note_older_cluster (&source->save.view.catalog);
     if (has_defects) {
         dtctl_complain (
             "%s: the backup is saved, but %s. Keep your earlier backups, %sand save again", s_save,

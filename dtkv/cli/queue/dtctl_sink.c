@@ -8,7 +8,6 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_resume.h"
 
@@ -33,7 +32,6 @@ struct dtctl_sink {
     dt_buffer_t refused_lines;
     dt_buffer_t uncertain_lines;
     bool has_lines;
-    bool has_warned; // That a time of day was stored as a delay.
 };
 
 static void s_destroy (dtctl_sink_t **self_p)
@@ -111,9 +109,6 @@ static int s_report_timer (dtctl_sink_t *self, dt_bytes_t path, size_t count,
     dtctl_output_number (out, "messages", count);
     dtctl_output_end (out);
     dtctl_output_flush (out);
-    if (result && self->due.when.at_ms != 0 && !self->has_warned) {
-        self->has_warned = dtctl_level_warn_of_delay (self->dtctl, result->group);
-    }
     return 0;
 }
 

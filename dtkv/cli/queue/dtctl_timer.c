@@ -5,7 +5,6 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -102,9 +101,6 @@ static int s_set (const s_timer_t *self)
                 ? dt_client_schedule_set (dtctl->client, self->path, &timer, &schedule, &options,
                                           &result)
                 : dt_client_timer_set (dtctl->client, self->path, &timer, &options, &result);
-        if (due.at_ms != 0 && (code == DT_SUCCESS || (code == DT_SUCCESS_OVERWRITE && !keeps))) {
-            (void) dtctl_level_warn_of_delay (dtctl, result->group);
-        }
         rc = s_report (self,
                        code == DT_SUCCESS ? "created"
                        : keeps            ? "kept"
@@ -126,9 +122,6 @@ static int s_move (const s_timer_t *self)
     dt_result_t *result;
     const int code =
         dt_client_timer_move (self->dtctl->client, self->path, self->name, due, &options, &result);
-    if (due.at_ms != 0 && dt_code_is_success (code)) {
-        (void) dtctl_level_warn_of_delay (self->dtctl, result->group);
-    }
     return s_report (self, "moved", code, &result);
 }
 

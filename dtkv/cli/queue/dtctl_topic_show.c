@@ -361,7 +361,7 @@ static int s_show_queue (dtctl_t *self, dt_bytes_t path, uint32_t number, void *
     if (rc == 0) {
         dtctl_output_simple_raw (self->out, "\n", number > 0);
         dtctl_partitions_label (self, path, ":\n");
-        // The rest is worth showing if the oldest message is damaged, or the node is too old.
+        // The rest is worth showing if the oldest message is damaged.
         uint64_t age_ms;
         const dt_call_options_t later = dtctl_call_options (self, 0);
         const bool has_age = dt_client_queue_age (self->client, &queue, &later, &age_ms, NULL) == 0;

@@ -14,15 +14,11 @@ enum {
     S_ENDED = -1,  // no exit code: the session has ended meanwhile
 };
 
-// Returns 0, S_ENDED, or an exit code after complaining. `lists`: the request was for a page.
-static int s_judge (int code, const dt_result_t *result, bool lists)
+// Returns 0, S_ENDED, or an exit code after complaining.
+static int s_judge (int code, const dt_result_t *result)
 {
     if (code == DT_SUCCESS || code == DT_SESSION_UNKNOWN) {
         return code ? S_ENDED : 0;
-    }
-    if (code == DT_UNKNOWN_OPERATION && lists) {
-        dtctl_complain ("session ls: the node runs an older version, which cannot list sessions");
-        return DTCTL_EXIT_ERROR;
     }
     return code == DT_MALFORMED && !result
                ? dtctl_fail_answer ("session ls")
@@ -41,7 +37,7 @@ static int s_fetch_owned (dtctl_t *self, uint64_t id, dt_buffer_t *simple, dt_bu
         const int code =
             admin_page_owned (&page, self->client, &options, id, page.after_path, &result);
         dt_result_free (&previous);
-        rc = s_judge (code, result, true);
+        rc = s_judge (code, result);
         for (dt_bytes_t path; rc == 0 && admin_page_next_owned (&page, &path);) {
             dt_buffer_append (simple, "\t", 1);
             (self->hex ? dtctl_text_hex : dtctl_text_escape) (simple, path.data, path.bytes);
@@ -112,7 +108,7 @@ static int s_list (dtctl_t *self, uint64_t limit, bool with_keys)
         dt_result_t *result;
         const int code = admin_page_sessions (&page, self->client, &options, page.after_number,
                                               limit < S_PAGE ? limit : S_PAGE, &result);
-        rc = s_judge (code, result, true);
+        rc = s_judge (code, result);
         limit -= page.left < limit ? page.left : limit;
         for (admin_session_t session; rc == 0 && admin_page_next_session (&page, &session);) {
             rc = s_show (self, &session, with_keys);
@@ -129,7 +125,7 @@ static int s_show_one (dtctl_t *self, uint64_t id)
     dt_result_t *result;
     admin_session_t session;
     const int code = admin_session_find (&session, self->client, &options, id, &result);
-    int rc = s_judge (code, result, id < DT_SESSION_WISHED);
+    int rc = s_judge (code, result);
     rc = rc ? rc : s_show (self, &session, true);
     dt_result_free (&result);
     if (rc == S_ENDED) {

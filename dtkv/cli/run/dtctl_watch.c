@@ -55,7 +55,6 @@ typedef struct {
     dt_buffer_t cursor;  // after the present event, with a terminating zero
     dt_buffer_t done;    // the same for what was dealt with, command included
     bool is_ready;  // By the last event that says so.
-    bool has_noted; // That the nodes are too old.
     bool is_trial;  // It resumes from a single index, so it stops at a gap even with --restart.
 } s_run_t;
 
@@ -386,20 +385,6 @@ static int s_fail_unserved (const s_run_t *self)
                              "watch");
 }
 
-// A watch that is ready has a message only if it leaves out a mounted subtree.
-static void s_note_old_nodes (s_run_t *self)
-{
-    char text[DT_WATCH_MESSAGE_BYTES];
-    dt_watch_status_t status;
-    if (self->is_ready && !self->has_noted && *dt_watch_message (self->watch, text, sizeof text)) {
-        dt_watch_status (self->watch, &status);
-        self->has_noted = status.served;
-        if (status.served) {
-            dtctl_complain ("note: %s", text);
-        }
-    }
-}
-
 static int s_follow (s_run_t *self)
 {
     dt_watch_event_t event;
@@ -421,7 +406,6 @@ static int s_follow (s_run_t *self)
         if (rc || dtctl_interrupted ()) {
             return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : rc;
         }
-        s_note_old_nodes (self);
         dtctl_output_flush (self->ctl->out);
         if (!self->runs && dtctl_output_is_unread (self->ctl->out)) {
             return DTCTL_EXIT_OK;

@@ -11,7 +11,6 @@ enum { S_FIELDS = 6, S_MEMORY_FIELDS = 3, S_DEPTH = 4 };
 static const char *const s_names[S_FIELDS] = {
     "stream", "watches", "sent", "acknowledged", "unacknowledged_bytes", "lag"};
 
-// Nodes before 0.3.0 do not send these fields.
 static void s_show_memory (dtctl_t *self, msgpack_cursor_t *cursor)
 {
     const uint64_t bytes = msgpack_cursor_uint (cursor);
@@ -32,7 +31,7 @@ static void s_show_memory (dtctl_t *self, msgpack_cursor_t *cursor)
 static void s_show (dtctl_t *self, msgpack_cursor_t *cursor)
 {
     uint32_t elements = msgpack_cursor_array (cursor);
-    if (elements < S_FIELDS) {
+    if (elements < S_FIELDS + S_MEMORY_FIELDS) {
         msgpack_cursor_fail (cursor);
         return;
     }
@@ -42,13 +41,10 @@ static void s_show (dtctl_t *self, msgpack_cursor_t *cursor)
         dtctl_output_simple (self->out, "%s%s=%" PRIu64, i ? " " : "", s_names[i], number);
         dtctl_output_number (self->out, s_names[i], number);
     }
-    if (elements >= S_FIELDS + S_MEMORY_FIELDS) {
-        s_show_memory (self, cursor);
-        elements -= S_MEMORY_FIELDS;
-    }
+    s_show_memory (self, cursor);
     dtctl_output_simple (self->out, "\n");
     dtctl_output_end (self->out);
-    for (; elements > S_FIELDS && cursor->rc == 0; elements--) {
+    for (; elements > S_FIELDS + S_MEMORY_FIELDS && cursor->rc == 0; elements--) {
         msgpack_cursor_skip (cursor, S_DEPTH);
     }
 }

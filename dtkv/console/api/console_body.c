@@ -48,10 +48,7 @@ static int s_ask (console_call_t *call, s_need_t need, const dt_call_options_t *
     const int code = dt_client_get (call->client, dt_bytes (path.data, path.bytes), options,
                                     console_reply (call));
     dt_buffer_deinit (&path);
-    // Release 0.3.0 takes the question for an attempt to read the rules.
-    const bool is_misunderstood = code == DT_DENIED && need != NEEDS_READ &&
-                                  dt_result_reason (call->result) != DT_REASON_NO_PERMISSION;
-    return is_misunderstood ? DT_SUCCESS : code;
+    return code;
 }
 
 static bool s_permit (console_call_t *call, s_need_t need, bool names_path)

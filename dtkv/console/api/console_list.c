@@ -125,7 +125,7 @@ static bool s_fetch_found (console_call_t *self, const s_query_t *query, s_page_
     const dt_call_options_t options = console_call_reading (self, DT_META);
     int code = dt_client_batch_get (self->client, page->paths, page->found, &options,
                                     console_reply (self));
-    if (code == DT_SPANS_GROUPS) { // The read is stale, or the feature level is too low.
+    if (code == DT_SPANS_GROUPS) { // The read is stale.
         code = dt_client_gather (self->client, page->paths, page->found, &options, NULL,
                                  console_reply (self));
     }

@@ -15,9 +15,6 @@ static const char s_no_quorum[] = "a quorum of the new voters is not reachable, 
 static const char s_later[] = "the group will make this change once the node has caught up; until "
                               "then the node is an observer";
 
-static const char s_later_if_known[] = "the group will make this change once the node has caught "
-                                       "up, unless a member runs an older version";
-
 // --- what comes of it ----------------------------------------------------------------------------
 
 static json_t *s_show_ids (const dt_node_ids_t *ids)
@@ -138,7 +135,7 @@ static const char *s_note (const admin_members_t *members, const s_request_t *re
         return "nothing to change: the group already has this configuration";
     }
     if (plan->flags & DT_GROUP_SUCCEED) {
-        return request->dry_run ? s_later_if_known : s_later;
+        return s_later;
     }
     bool joins = !admin_change_has (&config->voters, request->change.id) &&
                  admin_change_has (&plan->voters, request->change.id);

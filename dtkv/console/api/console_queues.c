@@ -120,28 +120,6 @@ static bool s_read_settings (console_call_t *call, s_settings_t *settings)
     return is_valid;
 }
 
-// Scripts send back the settings that they have read. That must not raise the group's feature level, so
-// the later settings are left out if they are the defaults both in the request and in the queue.
-static void s_omit_usual_flow (console_call_t *call, dt_queue_flow_t *flow)
-{
-    const uint64_t period_ms = protocol_queue_range (PROTOCOL_QUEUE_RATE_PERIOD_MS).usual;
-    const dt_queue_flow_t usual = {.rate_period_ms = period_ms,
-                                   .rate_per_key_period_ms = period_ms};
-    if (memcmp (flow, &usual, sizeof usual) != 0) {
-        return;
-    }
-    dt_queue_flow_t current = usual;
-    dt_result_t *result;
-    dt_topic_t topic;
-    if (dt_client_topic_get (call->client, call->queue.topic, NULL, &result) == DT_SUCCESS &&
-        dt_result_topic (result, &topic)) {
-        (void) dt_topic_queue_flow (&topic, call->queue.consumer, &current);
-        *flow = memcmp (&current, &usual, sizeof usual) ? usual
-                                                        : (dt_queue_flow_t) DT_QUEUE_FLOW_UNCHANGED;
-    }
-    dt_result_free (&result);
-}
-
 static int s_configure (console_call_t *call, dt_queue_mode_t mode, const s_settings_t *settings,
                         const dt_queue_start_t *start)
 {
@@ -194,7 +172,6 @@ void console_queues_put (console_call_t *call)
         console_call_flag (call, "declare", &declares) &&
         (call->request->body.bytes == 0 || s_read_settings (call, &settings)) &&
         s_read_start (call, &start)) {
-        s_omit_usual_flow (call, &settings.flow);
         (declares ? s_declare : s_put) (call, &settings, &start);
     }
 }

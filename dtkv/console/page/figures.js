@@ -55,7 +55,7 @@ function remarks({ nodes, past, keys, left_out: silent }) {
       (/** @type {any} */ node) =>
         `Node ${node.id} started at ${moment(node.started_ms).slice(-8)}, so earlier points leave it out.`,
     ),
-    !isCounted && 'The graphs leave out nodes that have just started or run an older version.',
+    !isCounted && 'The graphs leave out nodes that have just started.',
     keys === null && 'Keys are counted only if there are at most 100 groups, and all answer.',
   ];
 }

@@ -363,7 +363,6 @@ static int s_admit (dtkv_context_t *self, const dtkv_request_t *request, const d
     int code =
         *lock || self->has_level_11 ? 0 : s_create_lock (self, request, value_bytes, lock);
     code = code ? code : s_judge_contender (self, &request->path, path, value_bytes);
-    self->tree->had_empty_lock |= code && *lock && (*lock)->descendants == 0;
     return code || *lock ? code : s_create_lock (self, request, value_bytes, lock);
 }
 

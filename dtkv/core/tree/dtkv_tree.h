@@ -97,7 +97,6 @@ typedef struct dtkv_tree {
     bool is_muted;              // The changes only serve a mount or a move, and are not for clients.
     DTKV_ENTRY_ORDER (DTKV_MODULE_STATE, ) // A pointer for each module, which owns it.
     uint64_t imported_version; // That of the value which is being put; 0: versions count as usual.
-    bool had_empty_lock; // Since it was loaded. Releases 0.2.0 and 0.3.0 cannot load such a lock.
     const dtkv_access_t *access; // Borrowed from the store: the rules in this tree.
     const struct dtkv_sessions *sessions; // Likewise, for dtkv_owner.h.
     bool has_shares;             // The group's level has shares of what it stores (ADR 0082).

@@ -3,11 +3,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/dt_level.h"
 #include "dtkv/client/wire/client_paths.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/access/access_grants.h"
-#include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/cluster/admin_quotas.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -67,22 +65,6 @@ static int s_check_caller (const s_setup_t *self)
         }
     }
     return access_rule_end (&own);
-}
-
-static int s_check_level (service_caller_t *caller, uint32_t group)
-{
-    const uint32_t level = admin_level_of_group (&caller->cluster, group);
-    if (level == 0) {
-        return service_refuse (caller, SERVICE_UNSTEADY,
-                               "group %" PRIu32 " did not report its feature level", group);
-    }
-    return level >= DT_LEVEL_NARROW_RIGHTS
-               ? 0
-               : service_refuse (caller, DT_UNKNOWN_OPERATION,
-                                 "a team needs feature level %d, but group %" PRIu32
-                                 " has level %" PRIu32
-                                 "; upgrade all nodes, and then run dtctl level raise",
-                                 DT_LEVEL_NARROW_RIGHTS, group, level);
 }
 
 // Find the next directory of a team in `rest`, which is a part of `rule`. A principal is a team
@@ -234,8 +216,6 @@ static int s_check (s_setup_t *self)
     s_find_home (self);
     uint32_t rights = 0;
     int rc = s_check_caller (self);
-    rc = rc ? rc : s_check_level (caller, team->group);
-    rc = rc || self->home == team->group ? rc : s_check_level (caller, self->home);
     rc = rc ? rc : s_rights (caller, dt_text (team->name), team->directory, &rights);
     self->has_rights = rights != 0;
     self->may_write = rights & PROTOCOL_RIGHT_WRITE;

@@ -46,7 +46,7 @@ void access_find_writer (json_t *names, const char *digits, dt_client_t *client,
         json_object_set_new (names, digits,
                              name.bytes ? json_stringn_nocheck (name.data, name.bytes)
                                         : json_null ());
-    } else { // Nodes up to 0.3.0 do not know that path.
+    } else {
         s_add_all_writers (names, client, options);
     }
     dt_result_free (&result);

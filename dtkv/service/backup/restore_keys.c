@@ -410,7 +410,7 @@ static bool s_gather_all (restore_t *self, s_batch_t *batch)
 }
 
 // Write a subtree with mount points in one transaction. *is_done stays false if the parts have to be
-// written one by one: below feature level 11, if they are too large, or if the types may be the obstacle.
+// written one by one: if they are too large, or if the types may be the obstacle.
 static int s_write_together (restore_t *self, bool *is_done)
 {
     service_caller_t *caller = self->caller;

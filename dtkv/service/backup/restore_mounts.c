@@ -5,9 +5,7 @@
 // so that a group that refuses does not hold up the restore.
 
 #include "base/dt_assert.h"
-#include "base/dt_level.h"
 #include "dtkv/service/backup/restore_internal.h"
-#include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_types.h"
 
@@ -64,12 +62,7 @@ void restore_mounts_plan (restore_t *self)
                               json_boolean (part->plan.same > 0));
         }
     }
-    if (unsaved &&
-        admin_level_of_group (&self->caller->cluster, self->root) < DT_LEVEL_CORRECTIONS) {
-        service_note (self->caller, "mounted directories that are not in the backup stay, because "
-                                    "removing them needs feature level 11");
-        self->is_incomplete = true;
-    } else if (unsaved) {
+    if (unsaved) {
         s_mark (self, unsaved);
     }
     json_decref (unsaved);

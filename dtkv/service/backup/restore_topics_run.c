@@ -128,13 +128,7 @@ static int s_check_group (s_run_t *self)
         self->caller->note (self->caller,
                             "to restore the keys without the topics, give --keys-only");
     }
-    if (code != DT_UNKNOWN_OPERATION) {
-        return rc;
-    }
-    return service_refuse (
-        self->caller, SERVICE_IN_THE_WAY,
-        "topics can be restored only into a group whose nodes all support feature "
-        "level 11 (see dtctl level); upgrade them, or give --keys-only");
+    return rc;
 }
 
 int restore_check_topics (restore_t *self)

@@ -1,5 +1,5 @@
-// Nodes before 0.3.0 take a snapshot of whatever they have. So the index that a backup must reach
-// is found here, by a linearizable read, and the snapshot's index is compared with it.
+// The index that a backup must reach is found here, by a linearizable read, and the snapshot's index
+// is compared with it.
 
 #include "dtkv/service/backup/save_replica.h"
 
@@ -255,12 +255,6 @@ static int s_fail_request (const s_visit_t *self)
     return s_fail (self, SAVE_REQUEST_FAILED, cause.text);
 }
 
-// Whether a request may have failed only because of the size that it asked for.
-static bool s_may_be_of_size (int code)
-{
-    return code == DT_MALFORMED || code == DT_CLIENT_REQ_ERROR || code == DT_TIMEOUT;
-}
-
 static int s_ask_piece (const s_visit_t *self, uint64_t index, uint64_t offset)
 {
     dt_piece_t *piece = &self->source->piece;
@@ -270,7 +264,7 @@ static int s_ask_piece (const s_visit_t *self, uint64_t index, uint64_t offset)
         dt_buffer_t body = {0};
         protocol_piece_write_sized (&body, index, offset, piece->bytes);
         code = s_send (self, DT_ADMIN_SNAPSHOT_READ, &body, self->options);
-    } while (s_may_be_of_size (code) && dt_piece_fall_back (piece));
+    } while (code == DT_TIMEOUT && dt_piece_fall_back (piece));
     if (code == DT_SUCCESS) {
         dt_piece_note (piece, self->link->result.body.bytes, s_now_ns (self->source) - start_ns);
     }
@@ -354,17 +348,13 @@ static void s_renew_rules (const s_visit_t *self, uint64_t *index)
     }
 }
 
-// Send a request whose reply carries the group's current index. No single request is known to all
-// versions and all state machines, so up to three are tried.
+// Send a request whose reply carries the group's current index.
 static int s_probe (const s_visit_t *self)
 {
     // A read of a session that does not exist needs no permission.
-    int code =
+    const int code =
         admin_link_ask_number (self->link, DT_OPERATION_SESSION_GET, INT64_MAX, self->options);
-    if (code == DT_UNKNOWN_OPERATION) { // A node of 0.1.0.
-        code = s_get (self, "", self->options);
-    }
-    // And an application's state machine.
+    // An application's state machine does not know it.
     return code == DT_UNKNOWN_OPERATION ? s_write_nothing (self) : code;
 }
 
@@ -408,8 +398,7 @@ static int s_find_index_to_reach (const s_visit_t *self, uint64_t *index)
     if (code != DT_UNKNOWN_OPERATION) {
         return s_fail_step (self);
     }
-    const char *version = self->link->limits.server_version;
-    return is_stale || admin_hosts_is_old (version + strcspn (version, "0123456789"))
+    return is_stale
                ? s_fail (
                      self, SAVE_NOT_CURRENT,
                      "dtctl cannot check that the node is up to date, because the group's state "
@@ -476,12 +465,7 @@ static int s_ask_snapshot (const s_visit_t *self, dt_call_options_t options, boo
         }
         *in_memory = true;
     }
-    if (admin_link_ask_number (self->link, DT_OPERATION_SNAPSHOT_TAKE, 1, options) ==
-        DT_MALFORMED) {
-        dt_result_free (&self->link->reply); // The node is too old for that.
-        self->link->result = (dt_result_t){.code = DT_NO_SPACE};
-    }
-    return self->link->result.code;
+    return admin_link_ask_number (self->link, DT_OPERATION_SNAPSHOT_TAKE, 1, options);
 }
 
 // Ask until the node is not busy with another snapshot. `node_checks`: only the node can tell

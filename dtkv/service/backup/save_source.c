@@ -7,7 +7,6 @@
 #include "base/dt_error.h"
 #include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/service/backup/save_replica.h"
-#include "dtkv/service/cluster/admin_hosts.h"
 #include "transport/protocol/protocol_admin.h"
 
 void save_note (const save_source_t *self, const char *format, ...)
@@ -50,7 +49,7 @@ static bool s_seek_member (save_source_t *self)
     return self->member.client != NULL;
 }
 
-// Only the reconciler knows all groups. The nearest node cannot ask it if that node is too old, is
+// Only the reconciler knows all groups. The nearest node cannot ask it if that node is an engine, is
 // not a member or is cut off.
 static int s_take_view (save_source_t *self)
 {
@@ -128,8 +127,7 @@ static bool s_may_lack_engines (const save_source_t *self, backup_why_t *why)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
     const cluster_node_t *asked = cluster_catalog_node (catalog, self->home.limits.node_id);
-    if (!self->home.client || self->view.code != DT_UNKNOWN_OPERATION || !asked || !*asked->peer ||
-        admin_hosts_is_old (asked->version)) {
+    if (!self->home.client || self->view.code != DT_UNKNOWN_OPERATION || !asked || !*asked->peer) {
         return false;
     }
     size_t listed = 1;
@@ -176,7 +174,7 @@ void save_source_note_gaps (const save_source_t *self)
     }
 }
 
-// Node calls cannot turn to another member, and older nodes ignore them.
+// Node calls cannot turn to another member.
 static int s_check_node_calls (save_source_t *self, backup_why_t *why)
 {
     admin_cluster_t *view = &self->view;
@@ -193,17 +191,9 @@ static int s_check_node_calls (save_source_t *self, backup_why_t *why)
         if (!catalog->nodes[i].is_up) {
             return backup_why (why, DT_ERR_TIMEOUT,
                                "there is no catalog, and node %" PRIu32 " is needed: it does not "
-                               "answer, does not trust this node, or is older than 0.3.0",
+                               "answer, or does not trust this node",
                                catalog->nodes[i].id);
         }
-    }
-    const admin_host_t older =
-        view->is_surveyed ? (admin_host_t){0} : admin_hosts_check (&self->port.cluster, catalog);
-    if (older.group != 0) {
-        return backup_why (why, DT_ERR_NOT_READY,
-                           "group %" PRIu32 " is on node %" PRIu32 ", which runs a version older "
-                           "than 0.3.0; upgrade that node, or use `dtctl backup save`",
-                           older.group, older.node);
     }
     catalog->cluster_id = self->port.cluster.cluster_id;
     save_source_note_gaps (self);
@@ -216,7 +206,7 @@ static bool s_pause (void *context, uint32_t duration_ms)
     return self->port.pause (self->port.context, duration_ms);
 }
 
-// A catalog that was rebuilt lacks the groups whose nodes are all down, and older nodes report none.
+// A catalog that was rebuilt lacks the groups whose nodes are all down.
 // Without a catalog, only a single node can be sure that it knows all nodes.
 static bool s_has_listed_all (void *context)
 {
@@ -225,8 +215,7 @@ static bool s_has_listed_all (void *context)
     bool has_all = catalog->generation != 0 || catalog->nodes_count == 1;
     for (size_t i = 0; has_all && i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
-        has_all = node->state == CLUSTER_NODE_REMOVED ||
-                  (node->is_up && !admin_hosts_is_old (node->version));
+        has_all = node->state == CLUSTER_NODE_REMOVED || node->is_up;
     }
     return has_all && (view->is_complete || view->is_surveyed);
 }

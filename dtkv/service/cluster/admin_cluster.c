@@ -27,7 +27,6 @@ typedef struct {
     admin_probing_t probing;
     dt_buffer_t replicas;   // A pointer to every admin_replica_t that counts.
     cluster_catalog_t seen; // Its groups are those that were reported or asked for by referral.
-    admin_hosts_t older;    // The groups that the nodes have heard of on older nodes.
 } s_survey_t;
 
 // Node calls need no address, and ask each node once.
@@ -112,7 +111,6 @@ static void s_take_answer (s_survey_t *self, size_t at)
     }
     s_take_groups (self, probe);
     self->view->knows_mounts &= probe->mounts_code == DT_SUCCESS;
-    admin_hosts_merge (&self->older, &probe->older);
 }
 
 static void s_run_round (s_survey_t *self)
@@ -144,19 +142,6 @@ static void s_refer (s_survey_t *self, const uint32_t *groups, size_t count)
 static bool s_has_unasked (const s_survey_t *self)
 {
     return self->view->probes.asked < self->view->probes.count;
-}
-
-// Add the addresses of the older nodes with groups that nobody has reported. False if none is new.
-static bool s_follow_older_nodes (s_survey_t *self)
-{
-    for (size_t i = 0; i < self->older.count; i++) {
-        const admin_host_t *host = &self->older.items[i];
-        if (admin_host_is_unlisted (host, &self->view->catalog) &&
-            !cluster_catalog_group (&self->seen, host->group)) {
-            s_add_address (self, host->node, host->service);
-        }
-    }
-    return s_has_unasked (self);
 }
 
 static bool s_leads (const admin_replica_t *replica)
@@ -251,7 +236,7 @@ static void s_fold_group (cluster_group_t *group, admin_replica_t *const *replic
     }
     for (size_t i = 0; i < count; i++) {
         const admin_replica_t *replica = replicas[i];
-        // An older version, or a replica that is cut off, does not know it yet.
+        // A replica that is cut off does not know it yet.
         const bool is_unaware = replica->node_id != 0 && replica->group.voters.count > 0 &&
                                 replica->group.revival < group->revival;
         if (replica->is_superseded || is_unaware) {
@@ -417,11 +402,9 @@ static bool s_survey (admin_cluster_t *view, const admin_cluster_source_t *sourc
     bool has_more = true;
     while (has_more && (view->probes.asked == 0 || service_now_ms () < self.probing.deadline_ms)) {
         s_run_round (&self);
-        has_more =
-            s_has_unasked (&self) || s_follow_older_nodes (&self) || s_follow_referrals (&self);
+        has_more = s_has_unasked (&self) || s_follow_referrals (&self);
     }
     s_fold_groups (&self);
-    admin_hosts_fold (&self.older, catalog);
     s_fold_nodes (catalog);
     for (size_t i = 0; self.probing.wants_mounts && i < catalog->groups_count; i++) {
         const cluster_node_t *leader = cluster_catalog_node (catalog, catalog->groups[i].leader);
@@ -432,7 +415,6 @@ static bool s_survey (admin_cluster_t *view, const admin_cluster_source_t *sourc
     }
     cluster_catalog_deinit (&before);
     cluster_catalog_deinit (&self.seen);
-    admin_hosts_deinit (&self.older);
     dt_buffer_deinit (&self.replicas);
     return !has_more;
 }
@@ -540,7 +522,7 @@ bool admin_cluster_find_member (admin_link_t *link, const admin_cluster_source_t
         const cluster_node_t *node = &known->nodes[is_first_pass ? i : i - known->nodes_count];
         if (cluster_ids_has (&known->group.voters, node->id) != is_first_pass ||
             node->id == nearest || node->state != CLUSTER_NODE_ACTIVE ||
-            node->is_up != knows_who_is_up || admin_hosts_is_old (node->version)) {
+            node->is_up != knows_who_is_up) {
             continue;
         }
         tries--;
@@ -608,10 +590,10 @@ static int s_view (admin_cluster_t *self, const admin_cluster_source_t *source,
 static void s_redirect (admin_cluster_t *self, admin_cluster_source_t source, uint32_t nearest)
 {
     const cluster_node_t *asked = cluster_catalog_node (&self->catalog, nearest);
-    const bool is_old =
+    const bool is_engine =
         self->code == DT_UNKNOWN_OPERATION && !(source.flags & ADMIN_CLUSTER_SURVEY);
     admin_link_t member;
-    if ((!is_old && !(asked && asked->state == CLUSTER_NODE_NEW)) ||
+    if ((!is_engine && !(asked && asked->state == CLUSTER_NODE_NEW)) ||
         !admin_cluster_find_member (&member, &source, &self->catalog, ADMIN_HAS_CATALOG)) {
         return;
     }

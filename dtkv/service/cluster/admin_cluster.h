@@ -20,12 +20,12 @@ enum {
     // groups accepts plain connections.
     ADMIN_CLUSTER_STATES = 32,
     ADMIN_CLUSTER_BRIEF = 64, // admin_probes_ask: only the nodes' versions and lists of groups.
-    // admin_cluster_view: if the nearest node has no catalog because it is too old or is not a
+    // admin_cluster_view: if the nearest node has no catalog because it is an engine or is not a
     // member, the view comes from a member that has one.
     ADMIN_CLUSTER_REDIRECT = 128,
     ADMIN_CLUSTER_FOREIGN = 256, // admin_probes_ask: a node of another cluster is asked too.
-    // A view with all mount points. The groups are asked too, because the catalog lacks those of older
-    // nodes and the newest ones. For a group that does not answer, the view has the catalog's.
+    // A view with all mount points. The groups are asked too, because the catalog lacks the newest
+    // ones. For a group that does not answer, the view has the catalog's.
     ADMIN_CLUSTER_ALL_MOUNTS = ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_MOUNTS,
 };
 
@@ -44,8 +44,7 @@ typedef struct {
     uint32_t groups_unknown; // Groups whose members are not known.
     bool knows_mounts;       // False if some mount points could not be read.
     // No group can be missing from the view: the reconciler has listed them, or each node that any
-    // group, mount point or copy of the catalog names has answered. A group on older nodes that share no
-    // group with the others is found only by a survey (admin_hosts.h).
+    // group, mount point or copy of the catalog names has answered.
     bool is_complete;
     admin_probes_t probes; // What each node has said to a survey.
 } admin_cluster_t;
@@ -86,7 +85,7 @@ bool admin_cluster_is_silent (const cluster_node_t *node);
 void admin_cluster_deinit (admin_cluster_t *self);
 
 // Send cluster_get, with ADMIN_CLUSTER_FRESH, _LOCAL and _PLANS. On success, this replaces the contents
-// of `catalog`. DT_UNKNOWN_OPERATION: the node is older than 0.3.0, or runs alone.
+// of `catalog`. DT_UNKNOWN_OPERATION: the node is an engine, or runs alone.
 int admin_cluster_get (dt_client_t *client, uint32_t timeout_ms, uint32_t flags,
                        cluster_catalog_t *catalog);
 int admin_cluster_get_at (admin_link_t *link, uint32_t flags, cluster_catalog_t *catalog);

@@ -12,6 +12,7 @@
 #include "dtkv/service/service_retry.h"
 #include "raft/core/raft_types.h"
 #include "transport/protocol/msgpack_cursor.h"
+#include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_revival.h"
 
 enum { S_ROUND_MAX = 128 }; // Each probe takes two threads and a few descriptors.
@@ -196,7 +197,10 @@ static bool s_list_replicas (admin_probe_t *self, admin_link_t *link)
 {
     const dt_result_t *result = &link->result;
     dt_iterator_t groups;
-    if (admin_hosts_ask (&self->older, link) != DT_SUCCESS || !dt_result_hosted (result, &groups) ||
+    const dt_call_options_t options = {.timeout_ms = admin_link_brief_ms (link->source)};
+    const int code =
+        admin_link_ask_number (link, DT_ADMIN_GROUP_LIST, PROTOCOL_GROUP_LIST_REMOVED, options);
+    if (code != DT_SUCCESS || !dt_result_hosted (result, &groups) ||
         (result->node_id != self->node.id && result->node_id != self->expected_id)) {
         return false;
     }
@@ -204,19 +208,17 @@ static bool s_list_replicas (admin_probe_t *self, admin_link_t *link)
     self->replicas = dt_zalloc ((size_t) groups.left + 1, sizeof *self->replicas);
     for (dt_hosted_t hosted; dt_hosted_next (&groups, &hosted);) {
         const admin_hosted_t state = admin_node_hosted (hosted.state);
-        if (state != ADMIN_HOSTED_ELSEWHERE) {
-            admin_replica_t *replica = &self->replicas[self->replicas_count++];
-            *replica = (admin_replica_t){
-                .group.id = hosted.group,
-                .node_id = self->node.id,
-                .state = state,
-                .is_superseded = admin_says (hosted.failure, PROTOCOL_GROUP_SUPERSEDED),
-            };
-            admin_take_text (replica->words, sizeof replica->words, hosted.state);
-            admin_take_text (replica->failure, sizeof replica->failure, hosted.failure);
-            if (state == ADMIN_HOSTED_FAILED) { // It may be unable to give its status.
-                snprintf (self->node.sickness, sizeof self->node.sickness, "replica failed");
-            }
+        admin_replica_t *replica = &self->replicas[self->replicas_count++];
+        *replica = (admin_replica_t){
+            .group.id = hosted.group,
+            .node_id = self->node.id,
+            .state = state,
+            .is_superseded = admin_says (hosted.failure, PROTOCOL_GROUP_SUPERSEDED),
+        };
+        admin_take_text (replica->words, sizeof replica->words, hosted.state);
+        admin_take_text (replica->failure, sizeof replica->failure, hosted.failure);
+        if (state == ADMIN_HOSTED_FAILED) { // It may be unable to give its status.
+            snprintf (self->node.sickness, sizeof self->node.sickness, "replica failed");
         }
     }
     qsort (self->replicas, self->replicas_count, sizeof *self->replicas, s_compare_groups);
@@ -424,7 +426,6 @@ void admin_probes_deinit (admin_probes_t *self)
         free (self->items[i].endpoint);
         free (self->items[i].replicas);
         cluster_catalog_deinit (&self->items[i].named);
-        admin_hosts_deinit (&self->items[i].older);
     }
     free (self->items);
     *self = (admin_probes_t){0};
@@ -461,10 +462,9 @@ const admin_replica_t *admin_probe_replica (const admin_probe_t *self, uint32_t 
                : NULL;
 }
 
-// Nodes before 0.3.0 cannot list removed groups.
 admin_absent_t admin_probe_absence (const admin_probe_t *self, uint32_t group)
 {
-    if (!self->has_answered || group == 0 || admin_hosts_is_old (self->node.version)) {
+    if (!self->has_answered || group == 0) {
         return ADMIN_ABSENT_NO;
     }
     const admin_replica_t *replica = admin_probe_replica (self, group);

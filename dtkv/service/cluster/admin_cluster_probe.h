@@ -3,7 +3,8 @@
 #ifndef ADMIN_CLUSTER_PROBE_H
 #define ADMIN_CLUSTER_PROBE_H
 
-#include "dtkv/service/cluster/admin_hosts.h"
+#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/service/cluster/admin_link.h"
 
 // What one node says about one group.
 typedef struct {
@@ -37,7 +38,6 @@ typedef struct {
     int mounts_code;         // Not 0 if some of its mount points could not be read,
     uint32_t mounts_group;   // which are those in this group.
     cluster_catalog_t named; // The nodes that its configurations name, and its mount points.
-    admin_hosts_t older;     // The groups that it has heard of on older nodes.
 } admin_probe_t;
 
 // All zero is empty.
@@ -83,7 +83,7 @@ const admin_replica_t *admin_probe_replica (const admin_probe_t *self, uint32_t 
 
 // Whether a running node lacks a replica (ADR 0067).
 typedef enum {
-    ADMIN_ABSENT_NO,      // It has one, does not answer, or is older than 0.3.0.
+    ADMIN_ABSENT_NO,      // It has one, or does not answer.
     ADMIN_ABSENT_NEVER,   // Its data directory has never held the group.
     ADMIN_ABSENT_REMOVED, // `group rm` took the replica, or a restore put the group elsewhere.
 } admin_absent_t;

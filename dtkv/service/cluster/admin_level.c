@@ -1,32 +1,18 @@
 #include "dtkv/service/cluster/admin_level.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/dt_level.h"
 #include "transport/protocol/protocol_settings.h"
 
-// The earlier releases, oldest first, with the highest level that each one knows.
-static const struct {
-    const char *version;
-    uint32_t level;
-    bool loads_all_it_writes;
-} s_releases[] = {
-    {"0.1.0", DT_LEVEL_FIRST, false},     {"0.2.0", DT_LEVEL_ATTACHED, false},
-    {"0.3.0", DT_LEVEL_TOPICS, false},    {"0.4.0", DT_LEVEL_CORRECTIONS, true},
-    {"0.5.0", DT_LEVEL_MANY_RATES, true}, {"0.6.0", DT_LEVEL_MANY_RATES, true},
-};
+// The last release, and the highest level that it knows.
+#define LAST_RELEASE "0.6.0"
+enum { LAST_RELEASE_LEVEL = 12 };
 
 const char *admin_level_oldest_version (admin_needs_t needs, const char *version)
 {
-    for (size_t i = 0; i < sizeof s_releases / sizeof *s_releases; i++) {
-        if (needs.level <= s_releases[i].level &&
-            (!needs.obstacle[0] || s_releases[i].loads_all_it_writes)) {
-            return s_releases[i].version;
-        }
-    }
-    return version;
+    return needs.level <= LAST_RELEASE_LEVEL ? LAST_RELEASE : version;
 }
 
 bool admin_level_can_go_back (admin_needs_t needs, const char *version)
@@ -45,10 +31,6 @@ admin_needs_t admin_level_of_node (const admin_probe_t *probe)
         }
         needs.level = status->level > needs.level ? (uint32_t) status->level : needs.level;
         needs.can_rise |= status->level_known > status->level;
-        if (status->downgrade_obstacle[0]) {
-            (void) snprintf (needs.obstacle, sizeof needs.obstacle, "%s in group %" PRIu32,
-                             status->downgrade_obstacle, replica->group.id);
-        }
     }
     return needs;
 }
@@ -57,28 +39,6 @@ static uint32_t s_ask_level (admin_link_t *link, uint32_t group)
 {
     const admin_node_t status = admin_link_status (link, group);
     return status.answers ? (uint32_t) status.level : 0;
-}
-
-uint32_t admin_level_of_group (const admin_cluster_source_t *source, uint32_t group)
-{
-    // A client follows the referral to another node for a configuration, but not for a status.
-    const dt_call_options_t options = {.group = group, .timeout_ms = source->timeout_ms};
-    admin_link_t link;
-    dt_group_t config;
-    const bool has_members =
-        admin_link_home (&link, source) == DT_SUCCESS &&
-        admin_link_ask (&link, DT_ADMIN_CONFIG_GET, dt_bytes (NULL, 0), options) == DT_SUCCESS &&
-        dt_result_group (&link.result, &config);
-    const bool is_here = has_members && link.result.node_id == link.limits.node_id;
-    uint32_t level = is_here ? s_ask_level (&link, group) : 0;
-    admin_link_close (&link);
-    for (uint32_t i = 0; has_members && level == 0 && i < config.members_count; i++) {
-        level = admin_link_try (&link, source, config.members[i].service)
-                    ? s_ask_level (&link, group)
-                    : 0;
-        admin_link_close (&link);
-    }
-    return level;
 }
 
 int admin_level_raise (const admin_cluster_source_t *source, const admin_probe_t *host,
@@ -93,9 +53,6 @@ int admin_level_raise (const admin_cluster_source_t *source, const admin_probe_t
     if (dt_code_is_success (code)) {
         code = DT_SUCCESS;
         *level = s_ask_level (&link, group);
-    } else if (code == DT_BAD_CHANGE && result) { // It takes the request for an unknown setting.
-        (void) snprintf (why, ADMIN_WHY_BYTES, "node %" PRIu32 " runs an older version: upgrade it",
-                         result->node_id);
     } else if (result && result->message.bytes > 0) {
         admin_take_text (why, ADMIN_WHY_BYTES, result->message);
     } else {

@@ -8,17 +8,13 @@
 
 // What a program must be able to read to open a node's groups.
 typedef struct {
-    uint32_t level;    // The highest among the groups; 0: not known.
-    char obstacle[64]; // What one of them has had that releases up to 0.3.0 cannot load; or empty.
-    bool can_rise;     // The node leads one whose members all support a higher level than it has.
+    uint32_t level; // The highest among the groups; 0: not known.
+    bool can_rise;  // The node leads one whose members all support a higher level than it has.
 } admin_needs_t;
 
 // What the groups of a node need, by a probe with ADMIN_CLUSTER_STATES. The level is 0 if the node
 // did not report that of every group.
 admin_needs_t admin_level_of_node (const admin_probe_t *probe);
-
-// The level of a group, wherever it is. 0: no node reported it.
-uint32_t admin_level_of_group (const admin_cluster_source_t *source, uint32_t group);
 
 // Raise a group's level through a node that hosts it, and set *level to the new one, or to 0 if
 // that is not reported. Returns a code. `why` explains a failure.

@@ -13,11 +13,9 @@
 
 enum { CATCH_UP_POLL_MS = 300, RETRY_MS = 200, CATCH_UP_ENTRIES = 1000, TEXT_BYTES = 400 };
 
-// Results beside 0 and the caller's positive numbers.
-enum {
-    AGAIN = -1,    // The configuration may have changed, and has to be read again.
-    BY_STEPS = -2, // The group promotes nobody by itself, because a member runs an older version.
-};
+// A result beside 0 and the caller's positive numbers: the configuration may have changed, and has to
+// be read again.
+enum { AGAIN = -1 };
 
 #define S_REFUSE(self, ...) service_complain ((self)->work->caller, __VA_ARGS__)
 
@@ -46,10 +44,9 @@ static int s_send (admin_members_t *self, bool is_patient, const service_retry_t
     const dt_call_options_t options = admin_work_options (self->work);
     dt_result_t *result = NULL;
     const int code = dt_client_group_change (self->work->caller->client, plan, &options, &result);
-    const bool takes_steps = code == DT_NOT_CAUGHT_UP && is_patient && self->on_wait;
-    if (takes_steps || admin_work_again (retry, code)) {
+    if (admin_work_again (retry, code)) {
         dt_result_free (&result);
-        return takes_steps ? BY_STEPS : AGAIN;
+        return AGAIN;
     }
     return admin_work_finish (self->work, "change", code, &result);
 }
@@ -178,15 +175,16 @@ static int s_wait (admin_members_t *self, const admin_change_t *change, bool by_
     }
 }
 
-// Give a node its place once it has caught up. With `by_group`, the group sees to that if it can,
+// Give a node its place once it has caught up. With `by_group`, the group sees to that,
 // whether this program waits or not.
 static int s_join (admin_members_t *self, const admin_change_t *change, bool by_group)
 {
     if (self->work->is_dry_run || !self->on_wait) {
         return s_step (self, change, by_group);
     }
-    int rc = by_group ? s_step (self, change, true) : BY_STEPS;
-    if (rc != BY_STEPS) {
+    int rc;
+    if (by_group) {
+        rc = s_step (self, change, true);
         return rc != 0 || self->was_so ? rc : s_wait (self, change, true);
     }
     admin_change_t observe = *change;
@@ -198,40 +196,19 @@ static int s_join (admin_members_t *self, const admin_change_t *change, bool by_
     return s_step (self, change, false);
 }
 
-// Replace an observer by another. If a member runs an older version, the group only adds the new one.
+// Replace an observer by another.
 static int s_relieve (admin_members_t *self, const admin_change_t *replace)
 {
     admin_change_t change = *replace;
     change.kind = ADMIN_CHANGE_SUCCEED;
     const int rc = s_step (self, &change, false);
-    if (rc != 0 || self->work->is_dry_run) {
-        return rc;
-    }
-    dt_group_t *after = dt_zalloc (1, sizeof *after);
-    const int code = admin_work_read (self->work, ADMIN_WORK_LATEST, after, NULL);
-    const bool stays = admin_change_belongs (after, change.replaced);
-    const bool is_noted = admin_change_succeeds (after, change.id) == change.replaced;
-    free (after);
-    if (code != DT_SUCCESS) {
-        return S_REFUSE (self, SERVICE_UNSTEADY,
-                         "node %u is now an observer, but the group has not confirmed that it will "
-                         "replace node %u; repeat the request",
-                         change.id, change.replaced);
-    }
-    if (!stays || is_noted) {
-        return stays && self->on_wait ? s_wait (self, &change, true) : 0;
-    }
-    return self->on_wait ? s_join (self, replace, false)
-                         : S_REFUSE (self, SERVICE_IN_THE_WAY,
-                                     "node %u is now an observer, but node %u stays a member, "
-                                     "because a member runs an older version. Remove the old node "
-                                     "once the new one has caught up",
-                                     change.id, change.replaced);
+    const bool waits = rc == 0 && !self->work->is_dry_run && self->on_wait;
+    return waits ? s_wait (self, &change, true) : rc;
 }
 
 // --- before a node joins -------------------------------------------------------------------------
 
-// The leader makes the same checks, unless it runs an older version or its copy of the catalog is behind.
+// The leader makes the same checks, unless its copy of the catalog is behind.
 static int s_check_catalog (admin_members_t *self, const cluster_catalog_t *catalog, uint32_t group,
                             uint32_t id)
 {
@@ -322,8 +299,7 @@ static int s_give (admin_work_t *work, const dt_group_t *config, const dt_group_
             plan->settings[plan->settings_count++] = config->settings[i];
         }
     }
-    // A node refuses a group that it had before, unless it is asked to take it back. Nodes before
-    // 0.3.0 cannot do that.
+    // A node refuses a group that it had before, unless it is asked to take it back.
     plan->flags = DT_GROUP_CHECK;
     bool returns = admin_work_ask (work, node, question, NULL) == DT_DENIED;
     // The leader's term stands in for the node's lost vote only once its removal is committed.

@@ -47,13 +47,7 @@ static int s_fail (const admin_move_t *self, int code)
     service_caller_t *caller = self->reconciler.caller;
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
     const dt_bytes_t path = dt_bytes (subtree->path, subtree->path_bytes);
-    const int rc = code == DT_SUCCESS ? 0 : caller->fail (caller, path, code, self->result);
-    if (code == DT_UNKNOWN_OPERATION) {
-        service_warn (caller,
-                      "a move needs version 0.3.0 or later on all nodes of its groups; dtctl "
-                      "cluster shows the versions");
-    }
-    return rc;
+    return code == DT_SUCCESS ? 0 : caller->fail (caller, path, code, self->result);
 }
 
 // Send subtree_check to the source or the target. Returns a code.

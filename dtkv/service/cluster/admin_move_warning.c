@@ -3,38 +3,12 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/dt_level.h"
 #include "base/dt_quantity.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_group.h"
-#include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/cluster/admin_move.h"
 
 enum { S_KEY_MEMORY = 128 }; // About what a node needs for a key, beside its name and value.
-
-// Append a warning about the feature level of a group, unless the level is known to be high enough.
-static void s_warn_of_level (const admin_move_t *self, uint32_t group, dt_buffer_t *warning)
-{
-    const uint32_t level = admin_level_of_group (&self->reconciler.caller->cluster, group);
-    if (level < DT_LEVEL_SUBTREES) {
-        dt_buffer_printf (warning,
-                          " Group %" PRIu32
-                          " %s be raised to feature level %d, after which its nodes "
-                          "cannot go back to version 0.2.0.",
-                          group, level > 0 ? "will" : "may", DT_LEVEL_SUBTREES);
-    }
-    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
-    if (level > 0 && level < DT_LEVEL_CORRECTIONS && group == subtree->source &&
-        subtree->holder != subtree->target) {
-        dt_buffer_printf (warning,
-                          " Group %" PRIu32 " is below feature level %d. Until you run dtctl level "
-                          "raise, transactions, batches, renames and guarded writes that use keys "
-                          "both inside and outside the subtree will be refused%s.",
-                          group, DT_LEVEL_CORRECTIONS,
-                          self->check.leased_keys > 0 ? ", and so will writes under its leases"
-                                                      : "");
-    }
-}
 
 // Append a warning if the target has fewer voters than the source.
 static void s_warn_of_voters (const admin_move_t *self, dt_buffer_t *warning)
@@ -199,10 +173,8 @@ void admin_move_write_warning (admin_move_t *self)
         }
     }
     s_warn_of_read_only (self, subtree->source, warning);
-    s_warn_of_level (self, subtree->source, warning);
     if (self->destination != ADMIN_MOVE_TO_NEW) {
         s_warn_of_settings (self, warning);
         s_warn_of_read_only (self, subtree->target, warning);
-        s_warn_of_level (self, subtree->target, warning);
     }
 }

@@ -4,10 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_level.h"
 #include "dtkv/client/dt_client_group.h"
 #include "raft/core/raft_origin.h"
-#include "transport/protocol/protocol_admin.h"
 
 bool admin_says (dt_bytes_t text, const char *expected)
 {
@@ -29,9 +27,8 @@ admin_hosted_t admin_node_hosted (dt_bytes_t state)
         [ADMIN_HOSTED_LEFT_OVER] = "is left over",
         [ADMIN_HOSTED_CLOSED] = "closed",
         [ADMIN_HOSTED_REMOVED] = "was removed",
-        [ADMIN_HOSTED_ELSEWHERE] = PROTOCOL_GROUP_ELSEWHERE,
     };
-    admin_hosted_t found = ADMIN_HOSTED_ELSEWHERE;
+    admin_hosted_t found = ADMIN_HOSTED_REMOVED;
     while (found != ADMIN_HOSTED_OTHER && !admin_says (state, names[found])) {
         found--;
     }
@@ -95,7 +92,6 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"voters_behind", self->voters_behind, sizeof self->voters_behind},
         {"setting_alarms", self->setting_alarms, sizeof self->setting_alarms},
         {"zmq_api", self->zmq_api, sizeof self->zmq_api},
-        {"downgrade_obstacle", self->downgrade_obstacle, sizeof self->downgrade_obstacle},
         {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
     };
     char name[32];
@@ -124,7 +120,6 @@ void admin_node_read (admin_node_t *self, const dt_result_t *result)
     dt_iterator_t items;
     dt_status_item_t item;
     if (dt_result_status (result, &items)) {
-        self->level = DT_LEVEL_FIRST; // the first release reports none
         while (dt_status_item_next (&items, &item)) {
             s_take_item (self, &item);
         }
@@ -135,7 +130,7 @@ void admin_node_read (admin_node_t *self, const dt_result_t *result)
     }
 }
 
-// Nodes of 0.3.0 and before follow a leader whose log is not theirs, and report nothing.
+// Whether the node follows a leader whose log is not its own.
 static bool s_has_other_log (const admin_node_t *self, const admin_node_t *nodes, uint32_t count)
 {
     for (const admin_node_t *leader = nodes; self->leader != 0 && leader < nodes + count;

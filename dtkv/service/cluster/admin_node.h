@@ -15,7 +15,6 @@ typedef enum {
     ADMIN_HOSTED_LEFT_OVER, // The group continues without this node, or was removed.
     ADMIN_HOSTED_CLOSED,    // It is being added, removed or restarted.
     ADMIN_HOSTED_REMOVED,
-    ADMIN_HOSTED_ELSEWHERE, // It is on an older node (admin_hosts.h).
 } admin_hosted_t;
 
 admin_hosted_t admin_node_hosted (dt_bytes_t state);
@@ -41,7 +40,7 @@ typedef struct {
     const char *why; // Borrowed. Why it does not answer; NULL or empty if that is not known.
     char role[16];
     char disk[64];
-    char sickness[24]; // See raft_group_sickness. Empty if there is none, or before version 0.5.0.
+    char sickness[24]; // See raft_group_sickness. Empty if there is none.
     uint64_t term;
     uint64_t commit_index;
     uint64_t applied_index;
@@ -53,7 +52,6 @@ typedef struct {
     uint64_t leader;
     uint64_t level;       // the feature level of the group at this node
     uint64_t level_known; // The level that all members support; 0 unless the node leads.
-    char downgrade_obstacle[32];
     bool answers;
     bool is_tree;
     uint64_t index_offset; // Add it to these positions in the log before showing them.

@@ -195,19 +195,19 @@ static int s_get_session (admin_session_t *self, dt_client_t *client,
     return code;
 }
 
-// The list counts only the keys in the session's own group. A node of 0.1.0 has no session_get.
+// The list counts only the keys in the session's own group.
 static int s_count_owned (admin_session_t *self, dt_client_t *client,
                           const dt_call_options_t *options, dt_result_t **result)
 {
     admin_session_t whole;
     dt_result_t *other;
     const int code = s_get_session (&whole, client, options, self->id, &other);
-    if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION) {
+    if (code != DT_SUCCESS) {
         dt_result_free (result);
         *result = other;
         return code;
     }
-    self->owned = code == DT_SUCCESS ? whole.owned : self->owned;
+    self->owned = whole.owned;
     dt_result_free (&other);
     return DT_SUCCESS;
 }

@@ -6,13 +6,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/dt_level.h"
-#include "base/dt_sorted.h"
+#include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/cluster/admin_level.h"
-#include "dtkv/service/service_ids.h"
 #include "dtkv/service/service_retry.h"
 
 enum {
@@ -21,7 +18,6 @@ enum {
     // How long to wait for the usage of mounted groups, which is exchanged four times a second.
     MOUNTED_WAIT_MS = 600,
     MOUNTED_POLL_MS = 50,
-    CHECKED_MOUNTS_MAX = 256, // After setting a quota, so many are checked for their feature level.
 };
 
 // A subtree, and the group to ask about it.
@@ -135,16 +131,12 @@ static void s_explore (s_walk_t *walk, const s_place_t *top)
                                         s_options (walk->query, top->group, DT_KEYS_ONLY), 0);
     mounts.filter = walk->query->filter;
     mounts.user = walk->query->context;
-    const size_t most = walk->query->mounts_max ? walk->query->mounts_max : SIZE_MAX;
-    while (walk->found->mounts.count < most && (client_walk_next (&mounts) || mounts.code)) {
+    while (client_walk_next (&mounts) || mounts.code) {
         s_place_t place = {mounts.path, mounts.options.group};
         if (mounts.code != DT_SUCCESS) {
             s_fail (walk, &place, mounts.code, mounts.result);
-        } else if (s_fetch (walk, &place)) {
-            admin_mounts_add (&walk->found->mounts, place.path, place.group);
-            if (s_may_explore (walk, &place)) {
-                client_walk_enter (&mounts, place.group);
-            }
+        } else if (s_fetch (walk, &place) && s_may_explore (walk, &place)) {
+            client_walk_enter (&mounts, place.group);
         }
     }
     (void) client_walk_end (&mounts);
@@ -205,7 +197,6 @@ void admin_quotas_deinit (admin_quotas_t *self)
     for (size_t i = 0; i < self->count; i++) {
         free ((void *) self->rows[i].quota.path.data);
     }
-    admin_mounts_deinit (&self->mounts);
     free (self->rows);
     *self = (admin_quotas_t){0};
 }
@@ -244,106 +235,13 @@ static void s_note_quotas_above (service_caller_t *caller, dt_bytes_t path)
     admin_quotas_deinit (&found);
 }
 
-static bool s_is_below (const admin_mount_t *mount, dt_bytes_t path)
-{
-    return mount->path.bytes > path.bytes &&
-           dtkv_path_is_below (mount->path.data, mount->path.bytes, path.data, path.bytes);
-}
-
-// The feature levels that have been asked for.
-typedef struct {
-    struct {
-        uint32_t group;
-        uint32_t level;
-    } * items; // Owned.
-    size_t count;
-} s_levels_t;
-
-// The first mount point after a path. The walk finds them in the order of their paths.
-static size_t s_mount_after (const admin_mounts_t *mounts, dt_bytes_t path)
-{
-    size_t low = 0;
-    for (size_t high = mounts->count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        const dt_buffer_t *other = &mounts->items[middle].path;
-        if (dtkv_path_compare (other->data, other->bytes, path.data, path.bytes) <= 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-static bool s_lacks_level (service_caller_t *caller, s_levels_t *levels, uint32_t group)
-{
-    const size_t count = levels->count;
-    __typeof__ (levels->items) known =
-        dt_sorted_put ((void *) &levels->items, &levels->count, sizeof *known, group);
-    if (levels->count > count) {
-        known->level = admin_level_of_group (&caller->cluster, group);
-    }
-    const uint32_t level = known->level;
-    if (level == 0 && levels->count > count) {
-        service_warn (caller,
-                      "note: group %" PRIu32 " did not report its feature level, so quotas may "
-                      "not cross its mount points; see dtctl level show",
-                      group);
-    }
-    return level > 0 && level < DT_LEVEL_REMOTE_USAGE;
-}
-
-// Name the mounted groups that a quota leaves out. A quota in a group that
-// lacks the level works as it did in 0.2.0, so that is not a failure.
-static int s_tell_uncounted (service_caller_t *caller, s_levels_t *levels,
-                             const admin_quotas_t *found, const admin_quota_row_t *row)
-{
-    const dt_bytes_t path = row->quota.path.bytes ? row->quota.path : dt_bytes (".", 1);
-    service_ids_t mounted = {0};
-    bool stops = false;
-    int rc = 0;
-    for (size_t i = s_mount_after (&found->mounts, row->quota.path);
-         i < found->mounts.count && s_is_below (&found->mounts.items[i], row->quota.path); i++) {
-        const admin_mount_t *mount = &found->mounts.items[i];
-        if (mount->group == row->group) {
-            continue;
-        }
-        stops = mounted.count == 0 ? s_lacks_level (caller, levels, row->group) : stops;
-        service_ids_add (&mounted, mount->group);
-        if (!stops && s_lacks_level (caller, levels, mount->group)) {
-            rc = service_complain (
-                caller, DT_UNKNOWN_OPERATION,
-                "the quota on %.*s does not cover group %" PRIu32 ", which is mounted "
-                "at %.*s, or any group mounted below it, because that group is below "
-                "feature level %d. Upgrade its nodes, then run dtctl level raise",
-                (int) path.bytes, (const char *) path.data, mount->group, (int) mount->path.bytes,
-                (const char *) mount->path.data, DT_LEVEL_REMOTE_USAGE);
-        }
-    }
-    if (stops) {
-        service_warn (caller,
-                      "note: the quota on %.*s does not cover the mounted %s, because its own "
-                      "group, %" PRIu32 ", is below feature level %d. Upgrade all nodes, then "
-                      "run dtctl level raise",
-                      (int) path.bytes, (const char *) path.data,
-                      service_ids_text (&mounted, "group"), row->group, DT_LEVEL_REMOTE_USAGE);
-    }
-    return rc;
-}
-
 int admin_quotas_show (admin_quotas_t *self, service_caller_t *caller,
                        const admin_quotas_query_t *query)
 {
-    int rc = admin_quotas_collect (self, query);
+    const int rc = admin_quotas_collect (self, query);
     if (rc == 0) {
         s_note_quotas_above (caller, query->path);
     }
-    s_levels_t levels = {0};
-    for (size_t i = 0; i < self->count; i++) {
-        const int uncounted = s_tell_uncounted (caller, &levels, self, &self->rows[i]);
-        rc = rc ? rc : uncounted;
-    }
-    free (levels.items);
     return rc;
 }
 
@@ -418,7 +316,7 @@ int admin_quotas_set (admin_quotas_t *self, service_caller_t *caller, admin_quot
 {
     query.rows_max = 1;
     query.skips_mounted = true;
-    int rc = admin_quotas_collect (self, &query); // This also shows whether the node knows quotas.
+    int rc = admin_quotas_collect (self, &query);
     const bool is_new = !s_own_row (self, query.path);
     query.group = self->group;
     rc = rc ? rc : s_write (caller, query.path, query.group, limits, NULL);
@@ -427,19 +325,6 @@ int admin_quotas_set (admin_quotas_t *self, service_caller_t *caller, admin_quot
     rc = spans && is_new ? s_await_mounted (self, caller, &query) : rc;
     if (rc != 0) {
         admin_quotas_deinit (self);
-    } else if (spans && s_own_row (self, query.path)) {
-        // The quota is set, so a mounted group that does not answer is passed over after a short wait.
-        admin_quotas_t below = {0};
-        query.skips_mounted = false;
-        query.mounts_max = CHECKED_MOUNTS_MAX;
-        query.on_failure = NULL;
-        query.options.read_mode = DT_READ_STALE;
-        query.options.timeout_ms = admin_link_brief_ms (&caller->cluster);
-        (void) admin_quotas_collect (&below, &query);
-        s_levels_t levels = {0};
-        rc = s_tell_uncounted (caller, &levels, &below, self->rows);
-        free (levels.items);
-        admin_quotas_deinit (&below);
     }
     return rc;
 }

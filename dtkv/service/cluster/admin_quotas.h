@@ -18,9 +18,8 @@ typedef struct {
 typedef struct {
     admin_quota_row_t *rows; // Owned. Ordered by path, and then by group.
     size_t count;
-    bool has_more;         // Further quotas follow the last row.
-    uint32_t group;        // The group that holds the path itself; 0 if it is not known.
-    admin_mounts_t mounts; // Those below the path whose groups answered.
+    bool has_more;  // Further quotas follow the last row.
+    uint32_t group; // The group that holds the path itself; 0 if it is not known.
 } admin_quotas_t;
 
 // A subtree whose quotas are missing, or some of them. Valid during the callback.
@@ -44,7 +43,6 @@ typedef struct {
     // Returns 0 to pass over the failure. May be NULL.
     int (*on_failure) (void *context, const admin_quotas_failure_t *failure);
     void *context;
-    size_t mounts_max; // The walk ends after so many mount points. 0: there is no limit.
     int (*filter) (void *context, dt_bytes_t path); // See client_walk_filter_t. May be NULL.
 } admin_quotas_query_t;
 
@@ -55,12 +53,12 @@ int admin_quotas_collect (admin_quotas_t *self, const admin_quotas_query_t *quer
 // Free the rows, and leave `self` empty.
 void admin_quotas_deinit (admin_quotas_t *self);
 
-// Collect, and name the full quotas above the path and the mounted groups that a quota does not cover.
+// Collect, and name the full quotas above the path.
 int admin_quotas_show (admin_quotas_t *self, service_caller_t *caller,
                        const admin_quotas_query_t *query);
 
-// Set the quota on the query's path, and name the mounted groups that it does not cover. If it has been
-// set and read back, it is the first row of `self`. Otherwise `self` is empty.
+// Set the quota on the query's path. If it has been set and read back, it is the first row of `self`.
+// Otherwise `self` is empty.
 int admin_quotas_set (admin_quotas_t *self, service_caller_t *caller, admin_quotas_query_t query,
                       const protocol_quota_t *limits);
 

@@ -86,22 +86,6 @@ static int s_get (admin_reconciler_t *self, uint32_t flags)
     return code;
 }
 
-// If the caller's node is too old to have a catalog, turn to a member that has one.
-static bool s_leave_old_node (admin_reconciler_t *self)
-{
-    if (!admin_hosts_is_old (self->caller->limits.server_version)) {
-        return false;
-    }
-    s_learn_members (self);
-    admin_link_t link;
-    if (admin_cluster_find_member (&link, &self->caller->cluster, &self->catalog,
-                                   ADMIN_HAS_CATALOG)) {
-        admin_link_close (&self->link);
-        self->link = link;
-    }
-    return self->link.is_opened;
-}
-
 int admin_reconciler_read (admin_reconciler_t *self, uint32_t flags)
 {
     const service_retry_t retry =
@@ -111,9 +95,6 @@ int admin_reconciler_read (admin_reconciler_t *self, uint32_t flags)
         int code = s_get (self, flags);
         if (code == DT_SUCCESS && self->catalog.reconciler != 0) {
             return DT_SUCCESS;
-        }
-        if (code == DT_UNKNOWN_OPERATION && !self->link.is_opened && s_leave_old_node (self)) {
-            continue;
         }
         has_copy |= code == DT_SUCCESS;
         if (!has_copy && !service_may_pass (code)) {
@@ -147,7 +128,7 @@ static int s_ask (admin_reconciler_t *self, dt_admin_t operation, dt_buffer_t *b
     const service_retry_t retry =
         service_retry (2 * (uint64_t) self->caller->timeout_ms, 0, self->caller->is_interrupted);
     int code = s_send (self, operation, body);
-    // A node of an older release may be among those that the caller turns to.
+    // An engine may be among the nodes that the caller turns to.
     for (bool is_repeated = false;
          service_may_pass (code) || (is_repeated && code == DT_UNKNOWN_OPERATION);
          is_repeated = true) {
@@ -271,13 +252,6 @@ int admin_reconciler_fail (const admin_reconciler_t *self, int code)
     }
     service_caller_t *caller = self->caller;
     const char *action = self->action;
-    if (code == DT_UNKNOWN_OPERATION && admin_hosts_is_old (caller->limits.server_version)) {
-        return service_complain (
-            caller, DT_BAD_CHANGE,
-            "%s: node %u has no cluster catalog, because it runs version %s. Upgrade "
-            "it, or use the endpoint of a node that runs version 0.3.0 or later",
-            action, caller->limits.node_id, caller->limits.server_version);
-    }
     if (code == DT_UNKNOWN_OPERATION) {
         return service_complain (
             caller, DT_BAD_CHANGE,
@@ -289,8 +263,8 @@ int admin_reconciler_fail (const admin_reconciler_t *self, int code)
         return service_complain (
             caller, DT_NOT_READY,
             "%s: the cluster has no catalog yet. It gets one when it has two or more "
-            "nodes, and the leader and most voters of the first group run version "
-            "0.3.0 or later, and not libdongting-engine",
+            "nodes, and the leader and most voters of the first group do not link "
+            "libdongting-engine",
             action);
     }
     if (code == DT_NO_QUORUM) {

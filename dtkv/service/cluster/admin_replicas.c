@@ -132,7 +132,7 @@ static int s_check_unused (const admin_work_t *work, const admin_roster_t *self,
     return rc;
 }
 
-// Each node makes these checks too, unless it runs an older version or is not told of the catalog.
+// Each node makes these checks too, unless it is not told of the catalog.
 static int s_check_new (const admin_work_t *work, const admin_roster_t *self)
 {
     cluster_catalog_t catalog = s_read_catalog (work->caller);

@@ -29,7 +29,7 @@ static int s_ask (service_caller_t *caller, dt_call_options_t options, dt_operat
     return admin_subtree_ask (caller->client, options, (dt_admin_t) operation, &body, result);
 }
 
-// Returns a code. An older node, or a group without a tree, has no such transactions.
+// Returns a code. A group without a tree has no such transactions.
 static int s_list_group (service_caller_t *caller, uint32_t group, uint32_t read_mode,
                          admin_transaction_fn *fn, void *context)
 {

@@ -5,12 +5,10 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/cluster/admin_page.h"
 #include "transport/protocol/msgpack_writer.h"
 
-enum { ASK_MS = 2000, SESSIONS_PAGE = 1000 };
+enum { ASK_MS = 2000 };
 
 static void s_add (admin_usage_t *self, const protocol_usage_t *usage, uint32_t node,
                    uint32_t group)
@@ -46,10 +44,10 @@ static int s_compare_names (msgpack_slice_t one, msgpack_slice_t other)
     return dtkv_bytes_compare (one.data, one.bytes, other.data, other.bytes);
 }
 
-// The first row about a principal's kept replies, from a position on. NULL if there is none.
-static admin_usage_row_t *s_find_kept (admin_usage_t *self, size_t from, msgpack_slice_t principal)
+// The first row about a principal's kept replies. NULL if there is none.
+static admin_usage_row_t *s_find_kept (admin_usage_t *self, msgpack_slice_t principal)
 {
-    for (size_t i = from; i < self->count; i++) {
+    for (size_t i = 0; i < self->count; i++) {
         if (self->rows[i].usage.pool == PROTOCOL_POOL_KEPT_BYTES &&
             s_compare_names (self->rows[i].usage.principal, principal) == 0) {
             return &self->rows[i];
@@ -80,7 +78,7 @@ static int s_ask_node (admin_usage_t *self, admin_usage_t *kept, dt_client_t *cl
             }
             if (usage.pool != PROTOCOL_POOL_KEPT_BYTES) {
                 s_add (self, &usage, id, 0);
-            } else if (!s_find_kept (kept, 0, usage.principal)) {
+            } else if (!s_find_kept (kept, usage.principal)) {
                 s_add (kept, &usage, 0, 0);
             }
         }
@@ -109,61 +107,6 @@ static int s_visit_node (admin_usage_t *self, admin_usage_t *kept,
     return code;
 }
 
-static void s_count_kept (admin_usage_t *self, size_t from, msgpack_slice_t principal,
-                          uint32_t group, uint64_t bytes)
-{
-    admin_usage_row_t *row = s_find_kept (self, from, principal);
-    if (row) {
-        row->usage.used += bytes;
-    } else {
-        s_add (self, &(protocol_usage_t){principal, bytes, 0, PROTOCOL_POOL_KEPT_BYTES, false}, 0,
-               group);
-    }
-}
-
-// The first of the group's rows, which begin at `from`, is that for all clients.
-static void s_limit_kept (admin_usage_t *self, size_t from, admin_usage_t *kept)
-{
-    const uint64_t all = DTKV_LIMITS_DEFAULT.session_all_bytes_max;
-    for (size_t i = from; i < self->count; i++) {
-        protocol_usage_t *usage = &self->rows[i].usage;
-        const uint64_t share = protocol_ledger_share (usage->pool, all - all / 4,
-                                                      self->rows[from].usage.used, usage->used);
-        const admin_usage_row_t *own = s_find_kept (kept, 0, usage->principal);
-        usage->is_own_limit = own && own->usage.limit <= share;
-        usage->limit = i == from ? all : usage->is_own_limit ? own->usage.limit : share;
-    }
-}
-
-// A node of release 0.3.0 has no group_usage, so its kept replies are added up here.
-static int s_ask_sessions (admin_usage_t *self, admin_usage_t *kept, dt_client_t *client,
-                           uint32_t id)
-{
-    const dt_call_options_t options = {
-        .group = id, .timeout_ms = ASK_MS, .read_mode = DT_READ_STALE};
-    const size_t from = self->count;
-    admin_page_t page = {.more = true};
-    int code = DT_SUCCESS;
-    while (code == DT_SUCCESS && page.more) {
-        dt_result_t *result;
-        code = admin_page_sessions (&page, client, &options, page.after_number, SESSIONS_PAGE,
-                                    &result);
-        for (admin_session_t session;
-             code == DT_SUCCESS && admin_page_next_session (&page, &session);) {
-            const msgpack_slice_t name = {session.principal.data, session.principal.bytes};
-            if (session.kept_bytes > 0) {
-                s_count_kept (self, from, (msgpack_slice_t){0}, id, session.kept_bytes);
-            }
-            if (session.kept_bytes > 0 && name.bytes > 0) {
-                s_count_kept (self, from, name, id, session.kept_bytes);
-            }
-        }
-        dt_result_free (&result);
-    }
-    s_limit_kept (self, from, kept);
-    return code;
-}
-
 // Reads [ [ row ... ], next ], and returns `next` or 0.
 static uint64_t s_add_page (admin_usage_t *self, msgpack_cursor_t *cursor, uint32_t group)
 {
@@ -178,8 +121,7 @@ static uint64_t s_add_page (admin_usage_t *self, msgpack_cursor_t *cursor, uint3
     return msgpack_cursor_take_nil (cursor) ? 0 : msgpack_cursor_uint (cursor);
 }
 
-static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *client,
-                        const cluster_group_t *group)
+static int s_ask_group (admin_usage_t *self, dt_client_t *client, const cluster_group_t *group)
 {
     const dt_call_options_t options = {
         .group = group->id, .timeout_ms = ASK_MS, .read_mode = DT_READ_STALE};
@@ -202,11 +144,7 @@ static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *c
         dt_result_free (&result);
     } while (code == DT_SUCCESS && after > 0);
     dt_buffer_deinit (&body);
-    if (code == DT_UNKNOWN_OPERATION) {
-        return group->is_tree && !self->is_own ? s_ask_sessions (self, kept, client, group->id)
-                                               : DT_SUCCESS;
-    }
-    return code;
+    return code == DT_UNKNOWN_OPERATION ? DT_SUCCESS : code; // An application's state machine.
 }
 
 static int s_compare_rows (const void *one, const void *other)
@@ -234,7 +172,7 @@ static int s_ask_all (admin_usage_t *self, const admin_cluster_source_t *source,
     }
     for (size_t i = 0; i < catalog->groups_count && code != DT_DENIED; i++) {
         const cluster_group_t *group = &catalog->groups[i];
-        code = s_ask_group (self, &kept, source->client, group);
+        code = s_ask_group (self, source->client, group);
         if (code != DT_SUCCESS) {
             s_add_gap (self, (admin_usage_gap_t){.group = group->id, .code = code});
         }
@@ -242,7 +180,7 @@ static int s_ask_all (admin_usage_t *self, const admin_cluster_source_t *source,
     for (size_t i = 0; i < kept.count; i++) { // A limit is shown even if nothing counts for it.
         protocol_usage_t *usage = &kept.rows[i].usage;
         usage->used = 0;
-        if (!s_find_kept (self, 0, usage->principal)) {
+        if (!s_find_kept (self, usage->principal)) {
             s_add (self, usage, 0, 0);
         }
     }
@@ -275,11 +213,9 @@ int admin_usage_collect (admin_usage_t *self, const admin_cluster_source_t *sour
 
 void admin_usage_describe_gap (const admin_usage_gap_t *gap, dt_buffer_t *text)
 {
-    const char *why = gap->code == DT_UNKNOWN_OPERATION
-                          ? "it runs an older version, which does not count usage"
-                      : gap->code == DT_UNKNOWN_GROUP ? "no node that hosts it answers"
-                      : gap->code == DT_TIMEOUT       ? "it does not answer"
-                                                      : dt_code_text (gap->code);
+    const char *why = gap->code == DT_UNKNOWN_GROUP ? "no node that hosts it answers"
+                      : gap->code == DT_TIMEOUT     ? "it does not answer"
+                                                    : dt_code_text (gap->code);
     if (gap->node || gap->group) {
         dt_buffer_printf (text, "%s %u was left out: %s", gap->node ? "node" : "group",
                           gap->node ? gap->node : gap->group, why);

@@ -7,7 +7,6 @@
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "dtkv/service/tree/document_etcd_users.h"
-#include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_secrets.h"
 #include "transport/protocol/protocol_patch.h"
 
@@ -183,16 +182,15 @@ void document_apply_each (document_apply_t *self,
     document_secrets_deinit (&secrets);
 }
 
-// Within one group, the precondition of release 0.3.0 comes first, so that the feature level stays as it
-// is. A move since the reading can make that one fail although no key has changed.
+// Within one group, the precondition on the index comes first. A move since the reading can make that one
+// fail although no key has changed.
 int document_send_patch (service_caller_t *caller, dt_bytes_t path, const dt_patch_t *patch,
                          bool has_mounts, uint64_t digest, dt_result_t **result_p)
 {
     const dt_call_options_t options = caller->write_options (caller);
     if (!has_mounts) {
         const int code = dt_client_patch (caller->client, path, patch, &options, result_p);
-        if ((code != DT_MOUNT_POINT && code != DT_CAS_MISMATCH) ||
-            !document_node_keeps_types (caller, (*result_p)->group)) {
+        if (code != DT_MOUNT_POINT && code != DT_CAS_MISMATCH) {
             return code;
         }
         dt_result_free (result_p);

@@ -25,7 +25,6 @@ typedef struct {
     int64_t jump_ms; // By which it has jumped lately.
 } s_reading_t;
 
-// Nodes up to 0.3.0 do not report their clocks.
 static bool s_find_number (const dt_result_t *result, const char *name, int64_t *number)
 {
     dt_iterator_t items;

@@ -2,9 +2,7 @@
 
 #include <stdio.h>
 
-#include "base/dt_level.h"
 #include "dtkv/client/calls/client_list.h"
-#include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/tree/document_stored.h"
@@ -122,11 +120,6 @@ static int s_copy_children (s_attempt_t *self, dt_bytes_t top)
     return code;
 }
 
-bool document_node_keeps_types (service_caller_t *caller, uint32_t group)
-{
-    return admin_level_of_group (&caller->cluster, group) >= DT_LEVEL_CORRECTIONS;
-}
-
 static int s_read_types (document_move_t *move, document_types_t *types)
 {
     const int code = document_types_read (types, move->caller, &move->result);
@@ -221,7 +214,7 @@ static bool s_has_place (service_caller_t *caller, dt_bytes_t path)
     return has_place;
 }
 
-static int s_plan_types (s_attempt_t *self, uint32_t group)
+static int s_plan_types (s_attempt_t *self)
 {
     document_move_t *move = self->move;
     document_types_t source = {.prefix = document_prefix (move->from)};
@@ -253,7 +246,7 @@ static int s_plan_types (s_attempt_t *self, uint32_t group)
     s_set_type (is_same ? &source : &other, move->to,
                 traits | mark); // A removed key may have left its type.
     if (code == DT_SUCCESS && (source.table.has_changed || other.table.has_changed) &&
-        (move->copies || mark || !document_node_keeps_types (move->caller, group))) {
+        (move->copies || mark)) {
         document_types_write (&source, move->caller->limits.value_bytes_max, self->txn);
         document_types_write (&other, move->caller->limits.value_bytes_max, self->txn);
         self->has_types = true;
@@ -278,7 +271,6 @@ static int s_plan (s_attempt_t *self)
     if (code != DT_SUCCESS) {
         return code;
     }
-    const uint32_t group = move->result->group;
     if (move->check) {
         dt_txn_if_absent (self->txn, move->to);
     }
@@ -296,7 +288,7 @@ static int s_plan (s_attempt_t *self)
                           s_has_place (move->caller, move->from);
     }
     if (code == DT_SUCCESS && node.flags == 0 && !self->skips_types) {
-        return s_plan_types (self, group);
+        return s_plan_types (self);
     }
     code = code || !move->copies ? code : s_copy_children (self, dt_bytes (NULL, 0));
     return code || node.flags != DT_NODE_DIRECTORY || self->skips_types

@@ -1,7 +1,7 @@
 // document_move - moves or copies a key or a directory with its types, in one write that never overwrites.
 //
-// From feature level 11 on, the node moves a key's type (ADR 0073). For a group below that level, and
-// for a copy, the write also changes the `%types` keys. One that the caller may not read is left alone.
+// The node moves a key's type (ADR 0073). For a copy, and to keep an inherited secret mark, the write also
+// changes the `%types` keys. One that the caller may not read is left alone.
 
 #ifndef DOCUMENT_MOVE_H
 #define DOCUMENT_MOVE_H
@@ -25,8 +25,5 @@ typedef struct {
 
 // Returns a code of the client, and reports nothing, because a front end has its own words for these.
 int document_move (document_move_t *self);
-
-// Whether the nodes of a group keep types with their keys. False if its level is not known.
-bool document_node_keeps_types (service_caller_t *caller, uint32_t group);
 
 #endif // DOCUMENT_MOVE_H

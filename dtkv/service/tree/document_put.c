@@ -34,16 +34,9 @@ static bool s_can_have_type (dt_bytes_t path)
     return path.bytes > 0 && *(const char *) path.data != '@' && !document_is_types (path);
 }
 
-// Types came with release 0.3.0. At a node that does not name that or a later one, a put stays one request.
-static bool s_may_have_type (const document_lookup_t *lookup, dt_bytes_t path)
-{
-    const char *version = strpbrk (lookup->caller->limits.server_version, "0123456789");
-    return version && strverscmp (version, "0.3") >= 0 && s_can_have_type (path);
-}
-
 void document_put_announce (document_lookup_t *lookup, dt_bytes_t path)
 {
-    if (s_may_have_type (lookup, path)) {
+    if (s_can_have_type (path)) {
         lookup->reads_orders = true;
         document_lookup_want (lookup, document_prefix (path), document_segment (path));
     }
@@ -134,7 +127,7 @@ dt_bytes_t document_put_value (document_lookup_t *lookup, dt_bytes_t path, dt_by
                                dt_buffer_t *buffer)
 {
     protocol_traits_t traits = 0;
-    if (s_may_have_type (lookup, path) &&
+    if (s_can_have_type (path) &&
         !document_lookup_get (lookup, document_prefix (path), document_segment (path), &traits)) {
         service_note_at (lookup->caller, path,
                          "may have a type, which could not be read, so the value is sent as it is");
@@ -164,7 +157,7 @@ dt_bytes_t document_put_expected (document_lookup_t *lookup, dt_bytes_t path, dt
                                   dt_buffer_t *buffer)
 {
     protocol_traits_t traits = 0;
-    if (s_may_have_type (lookup, path)) {
+    if (s_can_have_type (path)) {
         (void) document_lookup_get (lookup, document_prefix (path), document_segment (path),
                                     &traits);
     }
@@ -191,7 +184,7 @@ static int s_put_one (service_caller_t *caller, dt_bytes_t path, dt_bytes_t *val
     protocol_traits_t traits = 0;
     document_put_announce (&lookup, path);
     *value = document_put_value (&lookup, path, *value, buffer);
-    if (s_may_have_type (&lookup, path)) {
+    if (s_can_have_type (path)) {
         (void) document_lookup_get (&lookup, document_prefix (path), document_segment (path),
                                     &traits);
     }

@@ -16,7 +16,6 @@
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_etcd_users.h"
 #include "dtkv/service/tree/document_log.h"
-#include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_secrets.h"
 
@@ -122,26 +121,10 @@ static void s_find_mounts (document_revert_t *self)
     }
     (void) client_walk_end (&walk);
     self->knows_mounts = true;
-    self->leaves_mounted = self->mounts && !document_node_keeps_types (caller, caller->group);
 }
 
-// Below feature level 11, one write cannot change two groups.
-static bool s_is_out_of_reach (document_revert_t *self, dt_bytes_t path)
-{
-    while (self->leaves_mounted && path.bytes > 0) {
-        path = document_directory (document_prefix (path));
-        if (document_map_get (self->mounts, path)) {
-            document_map_set (&self->reach.left_out, path,
-                              json_string ("is left out: a write across groups needs feature level "
-                                           "11; revert this path by itself"));
-            return true;
-        }
-    }
-    return false;
-}
-
-// A mount point goes with its directory, unless what is behind it has to stay. Only nodes up to 0.3.0 show
-// the mount point itself.
+// A mount point goes with its directory, unless what is behind it has to stay. Only the diff of one group
+// shows the mount point itself.
 static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
 {
     dt_buffer_t *mount = &self->mount;
@@ -153,7 +136,7 @@ static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
         s_find_mounts (self);
     }
     const bool shows_mount = (item->before.flags | item->after.flags) & DT_NODE_MOUNT;
-    const bool stays = self->leaves_mounted || document_map_get (self->reach.left_out, item->path);
+    const bool stays = document_map_get (self->reach.left_out, item->path);
     if (!shows_mount && !(stays && document_map_get (self->mounts, item->path))) {
         return false;
     }
@@ -211,7 +194,7 @@ static int s_admit (void *user, const dt_diff_item_t *item)
     if (item->has_before && item->before.flags & DT_VERSION_LOST) { // It was lost just now.
         return document_revert_refuse_changed (self->caller);
     }
-    if (!s_skip_mounted (self, item) && !s_is_out_of_reach (self, item->path)) {
+    if (!s_skip_mounted (self, item)) {
         document_revert_types_note (self, item);
     }
     return 0;
@@ -457,7 +440,7 @@ static bool s_may_patch (const document_revert_t *self)
 {
     for (size_t i = 0; !self->keeps_versions && i < self->count; i++) {
         if (self->changes[i].present.kind == DT_STATE_ABSENT) {
-            return document_node_keeps_types (self->caller, self->caller->group);
+            return true;
         }
     }
     return self->keeps_versions;

@@ -44,7 +44,6 @@ struct document_revert {
     json_t *sources;     // The paths to which an undo moves keys back.
     json_t *mounts;      // The present mount points below the path, once they are needed.
     bool knows_mounts;
-    bool leaves_mounted; // The feature level is too low to revert what is behind them.
 
     // What stays as it is.
     document_skipped_t left;    // Locks and temporary nodes.
@@ -53,13 +52,13 @@ struct document_revert {
     document_skipped_t irreversible; // Keys that have become mount points, and former mount points.
     document_reach_t reach;          // The mounted subtrees whose past is not known.
     document_skipped_t newcomers;    // Keys that go, and may have been moved out of those.
-    dt_buffer_t mount;       // The prefix of the last mount point that an old node has shown.
-    json_t *skipped;         // The paths of all the above.
-    document_skipped_t lost; // Keys without the needed version.
-    size_t lost_bytes;       // Of their paths.
-    json_t *lost_paths;      // Those keys. True if what is below one stays too.
-    json_t *lost_parents;    // The prefixes above them. True if one must stay for their sake.
-    json_t *untyped;         // The prefixes whose `%types` are lost.
+    dt_buffer_t mount;               // The prefix of the last mount point that the diff has shown.
+    json_t *skipped;                 // The paths of all the above.
+    document_skipped_t lost;         // Keys without the needed version.
+    size_t lost_bytes;               // Of their paths.
+    json_t *lost_paths;              // Those keys. True if what is below one stays too.
+    json_t *lost_parents; // The prefixes above them. True if one must stay for their sake.
+    json_t *untyped;      // The prefixes whose `%types` are lost.
 
     // For merging types.
     json_t *kinds; // The dt_diff_kind_t of each path that goes back.

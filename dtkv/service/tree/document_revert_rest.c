@@ -4,7 +4,6 @@
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
-#include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 
 enum { NAMES_MAX = 10 };
@@ -49,9 +48,7 @@ int document_revert_check_newcomers (const document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
     const document_skipped_t *keys = &self->newcomers;
-    // Below feature level 11, no key can move between groups.
-    if (!self->reach.left_out || keys->count == 0 ||
-        !document_node_keeps_types (caller, caller->group)) {
+    if (!self->reach.left_out || keys->count == 0) {
         return 0;
     }
     void *first = json_object_iter (self->reach.left_out);

@@ -496,7 +496,7 @@ static void s_read_history (document_secrets_t *self, dt_bytes_t path, uint32_t 
 
 typedef struct {
     document_secrets_t *secrets;
-    bool has_reply; // An older node gives none.
+    bool has_reply;
     bool is_malformed;
 } s_asking_t;
 

@@ -11,7 +11,6 @@
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/dt_client_patch.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_types.h"
 
 enum { PASSES_MAX = 10, FOREIGN = DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_TOPIC };
@@ -119,13 +118,6 @@ static int s_add_item (s_pass_t *self, const dt_list_t *list, const dt_list_item
         return s_add (self, item->name, &item->node);
     }
     self->is_mixed |= !client_list_is_one_moment (list);
-    if (self->for_patch && !self->stored->has_mounts &&
-        !document_node_keeps_types (self->caller, self->stored->group)) {
-        return s_refuse (self, item->name, SERVICE_IN_THE_WAY,
-                         "is a mount point, and a write across groups needs feature level 11; run "
-                         "dtctl level raise, or apply separate files to the mount point and to the "
-                         "directories beside it");
-    }
     self->stored->has_mounts = true;
     // A mount point that leads nowhere has its own metadata.
     if (!client_list_is_joined (list) || !(item->node.flags & DT_NODE_DIRECTORY)) {

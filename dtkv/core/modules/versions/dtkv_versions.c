@@ -16,7 +16,6 @@ enum {
     ROW_MEMORY = 112,       // What the heap gives for a row, beside its key and value.
     VERSION_KEY_BYTES = 11, // Without the path.
     SCOPE_KEY_BYTES_MAX = DTKV_SCOPE_PATH_BYTES_MAX + 2,
-    LONG_RENAME_BYTES = 24, // Release 0.3.0 misreads the row of a rename from a path this long.
 };
 
 dtkv_versions_t *dtkv_versions_of (dtkv_tree_t *tree)
@@ -104,12 +103,6 @@ static bool s_is_sound (const dtkv_row_t *row)
     }
 }
 
-static void s_note_rename (dtkv_versions_t *self, msgpack_slice_t key, msgpack_slice_t data)
-{
-    self->had_long_rename |=
-        key.data[0] == 'W' && key.bytes > DTKV_WRITE_KEY_BYTES && data.bytes >= LONG_RENAME_BYTES;
-}
-
 int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t bytes)
 {
     dtkv_rows_t *rows = &dtkv_versions_of (tree)->rows;
@@ -119,7 +112,6 @@ int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t by
         return taken;
     }
     const dtkv_row_t *row = dtkv_order_last (&rows->order);
-    s_note_rename (tree->versions, dtkv_row_key (row), dtkv_row_data (row, DTKV_CHANGE_WORDS));
     dtkv_stamps_note (tree->versions, row, true);
     return s_is_sound (row) ? taken : DT_ERR_CORRUPT;
 }
@@ -340,7 +332,6 @@ void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t
                      dtkv_row_value_t value)
 {
     dt_assert (key.data[0] == 'V' || key.data[0] == 'W');
-    s_note_rename (self, key, value.data);
     s_observe (self, scope, key, false);
     // The key may point into the row that is replaced.
     uint8_t copy[DTKV_WRITE_KEY_BYTES];

@@ -135,9 +135,6 @@ typedef struct dtkv_versions {
     // Each key of a batch asks for the sums of the same quotas. They hold until a scope changes.
     dtkv_versions_sum_t sums[DTKV_VERSIONS_SUMS];
 
-    // Since the rows were loaded, they have had a rename that release 0.3.0 cannot load.
-    bool had_long_rename;
-
     // The paths of the scopes in which a removal may take far more space than it frees, because they have
     // kept a version of a long `%types` key; and a count of such versions. Neither is replicated.
     dtkv_rows_t costly;
