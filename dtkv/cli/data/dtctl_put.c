@@ -634,7 +634,7 @@ const dtctl_command_t dtctl_command_put = {
     "does not fit the type, such as +49 in a number, is refused; --type changes the type.\n"
     "\n"
     "If a temporary key has expired, --keep-ttl fails. To create the key again instead,\n"
-    "add --ttl or --owned, which then apply only to a new key (from feature level 11).\n\n"
+    "add --ttl or --owned, which then apply only to a new key.\n\n"
     "  dtctl put -p app.db.url postgres://db/app\n"
     "  dtctl put --type number app.db.pool 20\n"
     "  dtctl put app.logo --file logo.png\n"

@@ -493,8 +493,8 @@ static const dtctl_flag_t s_rm_flags[] = {
 const dtctl_command_t dtctl_command_rm = {
     "rm", DTCTL_SECTION_KEYS, "KEY", "remove a key or a directory",
     "To remove a directory that is not empty, give -r, and confirm on the terminal or with -y.\n"
-    "A subtree of any size is removed in one write. Below feature level 10, one with more entries\n"
-    "than batch_items_max (see dtctl info) is removed in several steps.\n"
+    "A subtree of any size is removed in one write. Only a very large one that keeps versions\n"
+    "is removed in several steps.\n"
     "If the subtree contains a topic, nothing is removed; use dtctl topic rm first.\n"
     "With --prefix, --from, --to or --all, KEY names a directory. Only the matching keys in it\n"
     "are removed. The directory itself and its subdirectories are kept.\n"
