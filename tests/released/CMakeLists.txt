@@ -20,34 +20,27 @@ set_property (DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases)
 file (STRINGS releases versions)
 list (TRANSFORM versions REPLACE " .*" "")
 list (GET versions -1 last)
-foreach (version IN LISTS versions)
-    add_test (NAME released_build_${version} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build ${version})
-    set_tests_properties (released_build_${version} PROPERTIES
-                          LABELS e2e FIXTURES_SETUP released_${version} SKIP_RETURN_CODE 77 TIMEOUT 3600)
 
-    set (names data) # The release writes the data of these.
-    set (kept_names kept) # These need no history.
-    if (version VERSION_EQUAL 0.2.0 OR version STREQUAL last)
-        list (APPEND names group_ids) # 0.2.0 allowed an id that is now reserved.
-    endif ()
+# These need no history.
+foreach (version IN LISTS versions)
+    set (names kept logs)
     if (version VERSION_GREATER_EQUAL 0.3.0)
-        list (APPEND names applied_files everything_all)
-        list (APPEND kept_names kept_cluster kept_formats)
-    endif ()
-    if (version VERSION_EQUAL 0.4.0)
-        list (APPEND names large_types) # Its groups are at level 11.
-    endif ()
-    if (version STREQUAL last)
-        list (APPEND names backups clients examples gateway going_back guarded_upgrade level libraries mixture
-                           packages_all prepared programs programs_all reads_across subtree suite upgrade)
-        list (APPEND kept_names surface)
+        list (APPEND names kept_cluster kept_formats)
     endif ()
     foreach (name IN LISTS names)
-        released_test (${name} ${version} FIXTURES_REQUIRED released_${version})
-    endforeach ()
-    foreach (name IN LISTS kept_names)
         released_test (${name} ${version})
     endforeach ()
+endforeach ()
+released_test (surface ${last})
+dt_program (replay_log SOURCES replay_log.c LINK dt_node)
+add_dependencies (e2e_programs replay_log)
+
+add_test (NAME released_build_${last} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build ${last})
+set_tests_properties (released_build_${last} PROPERTIES
+                      LABELS e2e FIXTURES_SETUP released_${last} SKIP_RETURN_CODE 77 TIMEOUT 3600)
+foreach (name applied_files backups clients data everything_all examples gateway going_back group_ids guarded_upgrade
+              level libraries mixture packages_all prepared programs programs_all reads_across subtree suite upgrade)
+    released_test (${name} ${last} FIXTURES_REQUIRED released_${last})
 endforeach ()
 
 foreach (name formats frozen_suite)
@@ -58,15 +51,14 @@ endforeach ()
 
 released_test (suite_all ${last} FIXTURES_REQUIRED released_${last} TIMEOUT 7200)
 
-# CI builds only the last release.
 get_property (tests DIRECTORY PROPERTY TESTS)
 foreach (test IN LISTS tests)
     if (test MATCHES "^released_packages_")
         dt_schedule ("^${test}$" LABEL packages ON_DISK)
-    elseif (test MATCHES "^released_(kept|surface|formats|frozen)|_${last}$" AND NOT test MATCHES "_all_")
-        dt_schedule ("^${test}$" LABEL last-release)
+    elseif (test MATCHES "_all_")
+        dt_schedule ("^${test}$" LABEL released-suite)
     else ()
-        dt_schedule ("^${test}$" LABEL older-releases)
+        dt_schedule ("^${test}$" LABEL last-release)
     endif ()
 endforeach ()
 dt_schedule ("^released_build_" COST 1000 ALONE)

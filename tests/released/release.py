@@ -31,7 +31,6 @@ VERSION = os.environ.get("DT_RELEASE", VERSIONS[-1])
 if VERSION not in VERSIONS:
     sys.exit(f"DT_RELEASE={VERSION} is not a release; choose one of {', '.join(VERSIONS)}")
 
-IS_LAST = VERSION == VERSIONS[-1]
 ALL = "DT_ALL" in os.environ  # Run more of the release's own tests than CI has time for.
 
 PLACE = os.path.join(lib.ROOT, "build/released", VERSION)
@@ -73,13 +72,9 @@ def ctl(
     )
 
 
-def main(names: dict[str, Any], first: str = VERSIONS[-1]) -> None:
-    """lib.main, once the release is built; if it cannot be built here, say so and end as skipped.
-
-    `first` is the oldest release that the tests apply to."""
-    if not since(first):
-        sys.exit(f"these tests do not apply to release {VERSION}; run them with DT_RELEASE={first}")
+def main(names: dict[str, Any]) -> None:
+    """lib.main, once the release is built; if it cannot be built here, say so and end as skipped."""
     code = subprocess.run([os.path.join(HERE, "build"), VERSION], check=False).returncode
     if code != 0:
         sys.exit(code)
-    lib.main(applicable(names))
+    lib.main(names)

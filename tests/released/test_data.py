@@ -14,7 +14,7 @@ from test_import_export import differences, source_tree
 def _in_turn(workspace: Workspace) -> list[tuple[str, str]]:
     """Pairs of a build that writes and one that reads."""
     forward = (release.BUILD, workspace.build)
-    return [forward, forward[::-1]] if release.IS_LAST else [forward]
+    return [forward, forward[::-1]]
 
 
 def _check_closed(node: Node) -> None:
@@ -47,8 +47,6 @@ def test_data_closed_in_order_opens_whole_and_back_again(workspace: Workspace) -
     node.start()
     check_same(contents.tell(), before, "today's after the released one")
     contents.check_alive()
-    if not release.IS_LAST:
-        return
     contents.use("today")
     contents.load()
     before = contents.tell()
@@ -76,8 +74,7 @@ def test_data_of_killed_nodes_opens_whole_in_both_directions(workspace: Workspac
         check_same(contents.tell(without="lin"), before, f"{build} after kill -9")
     load.finish(writes_min=200)
     node.kill()
-    if release.IS_LAST:
-        _check_closed(node)
+    _check_closed(node)
 
 
 def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:
@@ -166,4 +163,4 @@ def test_the_data_of_an_application_opens_with_either_version_of_the_library(
 
 
 if __name__ == "__main__":
-    release.main(globals(), first=release.VERSIONS[0])
+    release.main(globals())

@@ -20,4 +20,4 @@ def test_a_new_archive_of_the_release_passes_the_tests_of_the_kept_one(
 
 
 if __name__ == "__main__":
-    release.main(globals(), first="0.3.0")
+    release.main(globals())

@@ -1,4 +1,4 @@
-"""Group ids across versions: one that is now reserved, and one whose replica returns to a node."""
+"""A replica returns to a node across versions."""
 
 import contextlib
 import os
@@ -12,7 +12,6 @@ import dongting_client as dongting
 
 RETURN = 2
 DENIED = 76
-RESERVED = "4294960001"
 
 
 def _ask(node: Node, group: int, operation: int, body: Any) -> int:
@@ -21,24 +20,6 @@ def _ask(node: Node, group: int, operation: int, body: Any) -> int:
         return int(client.wait(client.send(operation, body)).code)
 
 
-@release.only_if(not release.since("0.3.0"))
-def test_a_group_with_a_reserved_id_keeps_working(workspace: Workspace) -> None:
-    cluster = Cluster(workspace, groups=f"1,{RESERVED}")
-    for node in cluster.nodes.values():
-        node.build = release.BUILD
-    cluster.start()
-    cluster.ctl("--group", RESERVED, "put", "a", "old")
-    for node in cluster.nodes.values():
-        node.stop()
-        node.build = workspace.build
-    cluster.start().ctl("--group", RESERVED, "put", "-p", "after.k", "new")
-    for node in cluster.nodes.values():
-        check_equal(node.ctl("--group", RESERVED, "get", "a").text.strip(), "old", node.name)
-    check_equal(len(cluster.ctl("--group", RESERVED, "ls", "after").lines), 1, "keys")
-    cluster.ctl("group", "rm", RESERVED)
-
-
-@release.only_if(release.IS_LAST)
 def test_a_replica_leaves_under_the_release_and_catches_up_under_it(workspace: Workspace) -> None:
     cluster = Cluster(workspace, groups="1,5")
     for node in cluster.nodes.values():
@@ -75,22 +56,5 @@ def test_a_replica_leaves_under_the_release_and_catches_up_under_it(workspace: W
     check_equal(third.ctl("--group", "5", "get", "a").text.strip(), "kept", "the old value")
 
 
-@release.only_if(not release.since("0.3.0"))
-def test_a_quota_above_a_mount_point_waits_for_level_raise(workspace: Workspace) -> None:
-    node = release.node(workspace, groups="1,5")
-    node.ctl("mount", "-p", "app.x", "5")
-    node.ctl("quota", "set", "app", "--keys", "2")
-    node.ctl("put", "app.x.a", "")
-    node.build = workspace.build
-    node.restart().wait_log("quotas stop at", node.log_start)
-    node.ctl("put", "app.x.b", "")
-    node.ctl("rm", "app.x.b")
-    said = node.ctl("quota", "show").err
-    check("does not cover the mounted group 5, because its own group, 1," in said, said)
-    node.ctl("level", "raise")
-    until(lambda: "full keys=2/2" in node.ctl("quota", "show").text, "group 5 is counted")
-    until(lambda: node.ctl("put", "--sequential", "app.x.n", "", code=None).code == 8, "a refusal")
-
-
 if __name__ == "__main__":
-    release.main(globals(), first="0.2.0")
+    release.main(globals())

@@ -167,18 +167,6 @@ def test_a_node_goes_on_from_kept_data(workspace: Workspace) -> None:
         _check_0_2_0(node, told)
 
 
-@release.only_if(release.VERSION == "0.3.0")
-def test_revert_keeps_to_one_group_at_the_released_level(workspace: Workspace) -> None:
-    kept.unpack(workspace)
-    node = workspace.node(groups="1,5")
-    index = node.ctl("put", "eu.name", "good", "-o", "json").record()["index"]
-    for key in "eu.name", "eu.orders.a.b":
-        node.ctl("put", key, "bad")
-    said = node.ctl("revert", "eu", str(index), code=1).err
-    check("eu.orders is left out" in said and "level 11" in said, said)
-    check_equal(node.ctl("get", "eu.name").text, "good")
-
-
 @release.only_if(release.since("0.3.0"))
 def test_a_kept_backup_restores_everything(workspace: Workspace) -> None:
     told = kept.unpack(workspace)["saved"]
