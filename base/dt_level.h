@@ -5,7 +5,8 @@
 // of a group) therefore belongs to a level here, and is proposed only once every member of the
 // group has told that it knows that level (raft/core/raft_level.c).
 //
-// A new group begins at the level of its founders.
+// A new group begins at the level of its founders. One with older data rises to DT_LEVEL_MIN before it
+// serves clients, so lower levels matter only to the replay of old logs.
 //
 //     1  what the first release knows
 //     2  remove and batch_remove with the flag ABSENT_OK
@@ -75,7 +76,11 @@ enum {
     DT_LEVEL_MANY_RATES = 12,
     DT_LEVEL_INHERITED_MARKS = 12,
     DT_LEVEL_SAFE_DEFAULTS = 13,
-    DT_LEVEL = 13, // of this version
+    DT_LEVEL_MIN = 12, // The lowest at which a group serves clients.
+    DT_LEVEL = 13,     // of this version
 };
+
+// How every refusal of an old node or client goes on after it has named that.
+#define DT_TOO_OLD "is older than 0.6.0, the oldest supported version: upgrade it"
 
 #endif // DT_LEVEL_H

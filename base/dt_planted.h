@@ -136,6 +136,8 @@
        "a node without which no quorum stands is sent the log at a pace, too")                     \
     X (CATCH_UP_TOO_SLOW, "catch-up-too-slow",                                                     \
        "a node that is behind is sent the log more slowly than it grows")                          \
+    X (LEVEL_TOO_LOW, "level-too-low",                                                             \
+       "a leader serves clients before its group has the minimum level")                           \
     X (LEVEL_NOT_ASKED, "level-not-asked",                                                         \
        "a leader appends what a member's version does not know")                                   \
     X (MEMORY_OF_OTHERS, "memory-of-others", "a leader looks at its own memory only")              \

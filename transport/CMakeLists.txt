@@ -34,7 +34,7 @@ if (TARGET dt_actors)
     dt_library (dt_addresses SOURCES peer/peer_address.c peer/peer_book.c peer/peer_own.c LINK dt_protocol dt_base Threads::Threads)
     dt_library (dt_transport_actor
         SOURCES net/net_actor.c net/net_answers.c net/net_backlog.c net/net_batch.c net/net_answered.c net/net_common.c net/net_crowd.c net/net_groups.c net/net_messages.c net/net_report.c net/net_shares.c net/net_slow.c net/net_windows.c peer/peer_actor.c peer/peer_identity.c peer/peer_link.c peer/peer_queue.c peer/peer_refusal.c peer/peer_table.c
-                net/net_admit.c net/net_calls.c net/net_class.c net/net_common_shares.c net/net_old_clients.c net/net_rpc.c net/net_witness.c
+                net/net_admit.c net/net_calls.c net/net_class.c net/net_common_shares.c net/net_rpc.c net/net_witness.c
                 peer/peer_moves.c peer/peer_search.c
         LINK dt_accounts dt_addresses dt_protocol dt_security dt_actors)
 endif ()

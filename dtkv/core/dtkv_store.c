@@ -272,9 +272,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (code == DTKV_BATCH_TOO_LARGE) {
         dtkv_explain_full_reply (&context);
     }
-    if (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE) {
-        self->fallbacks |= context.fallbacks;
-    } else if (self->types.work > 0) {
+    if (code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE && self->types.work > 0) {
         dtkv_types_discard (&self->types);
     }
     return code;

@@ -2,7 +2,6 @@
 
 #include "base/dt_level.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_fallback.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -90,11 +89,4 @@ void dtkv_store_copy_access (const dtkv_store_t *self, dtkv_access_t *copy)
         limits.unknown_rights = 0;
         dtkv_access_build (copy, &self->tree, &limits);
     }
-}
-
-uint32_t dtkv_store_take_fallbacks (dtkv_store_t *self)
-{
-    const uint32_t fallbacks = self->fallbacks;
-    self->fallbacks = 0;
-    return fallbacks;
 }

@@ -51,7 +51,6 @@ struct dtkv_store {
     uint64_t applied_index;
     uint64_t cluster_time_ms;
     uint64_t read_wall_ms;     // See dtkv_store_tell_wall_time. It is not replicated.
-    uint32_t fallbacks;        // See dtkv_store_take_fallbacks.
     dtkv_snapshot_t *snapshot; // borrowed: the one under way, or NULL
     dtkv_act_fn *on_act;       // as the options say
     void *act_argument;

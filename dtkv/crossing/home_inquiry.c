@@ -230,8 +230,6 @@ static void s_judge_alone (const s_case_t *self)
     }
     if (s_has_own_quota (self, 0)) {
         s_admit_below (self, self->here.quota_bytes);
-    } else if (!self->here.has_level) {
-        s_admit_below (self, 0); // Nodes before 0.3.0 do not answer at all.
     } else if (self->silent && known.quota_bytes == HOME_NONE) {
         s_admit_below (self, known.clear_bytes);
         self->verdict->is_blind = true;
@@ -260,8 +258,7 @@ static void s_judge_write (s_case_t *self)
         self->verdict->is_recalled = self->silent && !self->insists;
     } else if (s_judge_place (self)) {
         // After a mount or a move, the limits of the quotas above have yet to arrive.
-        self->is_unsettled = self->home == self->question->group &&
-                             self->quota_bytes != HOME_NONE && self->there.has_level;
+        self->is_unsettled = self->home == self->question->group && self->quota_bytes != HOME_NONE;
     } else {
         self->is_unsettled = self->home == 0; // A move may be switching the mount points.
     }

@@ -61,7 +61,7 @@ typedef struct {
     uint64_t leader;          // As far as the node knows; or 0.
     uint64_t is_led;          // The node leads the group, so the rest is set.
     uint64_t is_tree;         // False if it runs the state machine of an application.
-    uint64_t has_level;       // It exchanges figures about quotas.
+    uint64_t has_level;       // It exchanges figures about quotas. Nodes of 0.6.0 read this.
     uint64_t mount_bytes;     // The mount point at or above the path,
     uint64_t mount_group;     // and where it leads.
     uint64_t quota_bytes;     // The highest quota that is set in the group and counts the path,

@@ -27,15 +27,11 @@ typedef struct {
     group_route_t route;
     int64_t drift_ns; // Since when its records have been slightly out of date; or 0.
     int64_t retry_ns; // After a failed write, there is none before this time.
-    bool is_warned;   // The log says that its feature level is too low.
     dtkv_exchange_turn_t turn;
 
     // These are valid for one round.
     bool is_led;              // This node leads it, and has applied the entries of earlier terms.
-    bool has_level;           // It has reached DT_LEVEL_REMOTE_USAGE.
     bool is_hurried;          // A write waits for its figures.
-    bool takes_turns;         // It has reached DT_LEVEL_CORRECTIONS.
-    bool is_held_back;        // Its level keeps a quota from covering a mount point.
     dtkv_exchange_t exchange; // Empty unless it is led.
 } quota_group_t;
 

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_level.h"
 #include "base/dt_sorted.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/crossing/quota_sync_internal.h"
@@ -65,15 +64,12 @@ static void s_visit_core (void *argument, const raft_inspected_t *seen)
     raft_core_status (seen->core, &status);
     quota_group_t *group = s_group (round->sync, seen->group_id);
     group->is_led = status.caught_up;
-    group->has_level = at->config.level >= DT_LEVEL_REMOTE_USAGE;
-    group->takes_turns = at->config.level >= DT_LEVEL_CORRECTIONS;
     if (status.leader != 0 && !status.retired) {
         group->route.node = status.leader;
     }
 }
 
-// On the thread of the state machine. A group below the level begins nothing by itself: its first
-// record would raise the level, and end the way back to 0.2.0 without an operator's decision.
+// On the thread of the state machine.
 static void s_visit_machine (void *argument, const raft_inspected_t *seen)
 {
     const s_round_t *round = argument;
@@ -91,10 +87,8 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
         }
     }
     if (tree->quotas->spans || count > 0) {
-        dtkv_exchange_init (&group->exchange, tree, group->has_level,
-                            group->takes_turns ? &group->turn : NULL, hints, count);
+        dtkv_exchange_init (&group->exchange, tree, &group->turn, hints, count);
     }
-    group->is_held_back = tree->quotas->spans && !group->has_level;
     free (hints);
 }
 
@@ -227,11 +221,9 @@ static bool s_record_next (s_round_t *round)
             group->drift_ns = 0;
         } else if (rc == 0) {
             group->retry_ns = fiber_now_ns () + RETRY_NS;
-            group->is_held_back = group->is_held_back || !group->has_level;
         }
         dt_buffer_deinit (&reply.body);
     }
-    group->is_held_back |= !group->takes_turns && group->exchange.is_partial;
     dt_buffer_deinit (&payload);
     return true;
 }
@@ -262,18 +254,10 @@ static void s_run_steps (s_round_t *round, s_step_fn *step, size_t count)
     }
 }
 
-static void s_end_round (const quota_sync_t *self, quota_group_t *group)
+static void s_end_round (quota_group_t *group)
 {
-    if (group->is_held_back && !group->is_warned) {
-        dt_log_warn (self->service.env, CLUSTER_LOG_PART,
-                     "quotas stop at the mount points of group %" PRIu32
-                     " because its feature level is too low; upgrade all nodes, then run dtctl "
-                     "level raise",
-                     group->route.id);
-        group->is_warned = true;
-    }
     dtkv_exchange_deinit (&group->exchange);
-    group->is_led = group->is_held_back = group->is_hurried = false;
+    group->is_led = group->is_hurried = false;
 }
 
 void quota_sync_round (quota_sync_t *self, bool is_regular)
@@ -304,7 +288,7 @@ void quota_sync_round (quota_sync_t *self, bool is_regular)
     s_run_steps (&round, s_ask_next, round.sent_count);
     s_run_steps (&round, s_record_next, round.sent_count);
     for (size_t i = 0; i < self->groups_count; i++) {
-        s_end_round (self, &self->groups[i]);
+        s_end_round (&self->groups[i]);
     }
     fiber_condition_destroy (&round.done);
     quota_hints_free (round.hints, round.hints_count);

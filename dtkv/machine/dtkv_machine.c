@@ -500,10 +500,7 @@ void dtkv_machine_let_watch (dt_machine_t *self, const dtkv_watches_options_t *o
 {
     s_machine_t *machine = s_of (self);
     dt_assert (!machine->watches);
-    dtkv_watches_options_t own = *options;
-    own.on_blind = machine_warnings_of_blind_watch;
-    own.argument = &machine->warnings;
-    machine->watches = watch_feed_new (&own, machine->store, &machine->rules);
+    machine->watches = watch_feed_new (options, machine->store, &machine->rules);
 }
 
 void dtkv_machine_let_save_history (dt_machine_t *self, const dt_env_t *env)

@@ -3,8 +3,6 @@
 #include <inttypes.h>
 
 #include "base/dt_escape.h"
-#include "base/dt_level.h"
-#include "dtkv/core/dtkv_fallback.h"
 #include "dtkv/core/modules/cross/dtkv_cross.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 
@@ -19,14 +17,6 @@ void machine_warnings_init (machine_warnings_t *self, const dt_env_t *env, uint3
         .group_id = group_id,
         .started_ms = (uint64_t) env->wall_ms (env),
     };
-}
-
-static void s_warn_of_level (const machine_warnings_t *self, int level, const char *result)
-{
-    dt_log_warn (self->env, s_part,
-                 "group %" PRIu32 " is below feature level %d, so %s. Upgrade all nodes, and then "
-                 "run: dtctl level raise",
-                 self->group_id, level, result);
 }
 
 static void s_warn_of_losses (machine_warnings_t *self, dtkv_topics_t *topics, uint64_t wall_ms)
@@ -93,36 +83,4 @@ void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const 
                       "is a bug: keep the data directory, and report it",
                       self->group_id, entry->index);
     }
-    const uint32_t fallbacks = dtkv_store_take_fallbacks (store) & ~self->fallbacks;
-    // The level may have been raised since an entry that is only being replayed.
-    if (fallbacks != 0 && entry->wall_ms >= self->started_ms) {
-        self->fallbacks |= fallbacks;
-        if (fallbacks & DTKV_FALLBACK_RENEWED) {
-            s_warn_of_level (self, DT_LEVEL_CORRECTIONS,
-                             "a write with both keep_ttl and a ttl or an owner has renewed its key "
-                             "instead of keeping the expiry");
-        }
-        if (fallbacks & DTKV_FALLBACK_DELAY) {
-            s_warn_of_level (self, DT_LEVEL_WALL_TIME,
-                             "a timer for a time of day was stored as a delay, which fires late "
-                             "after an outage");
-        }
-    }
-}
-
-void machine_warnings_of_blind_watch (void *warnings, msgpack_slice_t path)
-{
-    const machine_warnings_t *self = warnings;
-    if (!self->env) {
-        return;
-    }
-    dt_buffer_t shown = {0};
-    dt_escape (&shown, path.data, dtkv_least (path.bytes, SHOWN_BYTES), "");
-    dt_buffer_append (&shown, ".", path.bytes == 0);
-    dt_log_warn (
-        self->env, s_part,
-        "group %" PRIu32 ": a watch on %.*s does not get the changes of the subtrees that "
-        "are mounted below it; upgrade its client to 0.4.0 or later, or watch them separately",
-        self->group_id, (int) shown.bytes, (const char *) shown.data);
-    dt_buffer_deinit (&shown);
 }

@@ -1,8 +1,5 @@
-// machine_warnings - logs when a group's deadlines may not be what its clients asked for, and when it loses
-// jobs or a part of a transaction.
-//
-// The cause of the first is a feature level that is too low for a request (dtkv_fallback.h). The state
-// does not depend on any of this.
+// machine_warnings - logs when a group's schedules go wrong, and when it loses jobs or a part of a
+// transaction. The state does not depend on any of this.
 
 #ifndef MACHINE_WARNINGS_H
 #define MACHINE_WARNINGS_H
@@ -13,7 +10,6 @@
 typedef struct {
     const dt_env_t *env; // Borrowed.
     uint32_t group_id;
-    uint32_t fallbacks;         // Those that have been logged.
     uint64_t started_ms;        // By the wall clock.
     uint64_t quiet_ms;          // Further losses are added up until this wall time.
     uint64_t broken_promises;   // The store's count after the last entry.
@@ -33,8 +29,5 @@ void machine_warnings_of_schedule (machine_warnings_t *self, const dt_buffer_t *
 // Log that this node, as leader, is about to propose these pauses (dtkv_schedule_limit.h).
 void machine_warnings_of_pauses (machine_warnings_t *self, const dt_buffer_t *pauses,
                                  uint64_t now_ms);
-
-// See `on_blind` in dtkv_watch.h. It changes nothing, so the watch actor may call it.
-void machine_warnings_of_blind_watch (void *warnings, msgpack_slice_t path);
 
 #endif // MACHINE_WARNINGS_H

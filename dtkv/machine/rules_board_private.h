@@ -29,7 +29,6 @@ struct rules_board {
     atomic_uint_least64_t editions; // Counts editions that are in force or remove the rules.
     atomic_uint_least64_t losses;   // Counts those that took something away.
     atomic_bool has_users;          // The latest rules are in force, and let some client in.
-    atomic_uint_least32_t older;    // As in net_guard_t.note_older.
     rules_edition_t *latest;        // NULL: nothing is known, so the board is not sure.
     rules_edition_t *told;          // Held, or NULL: what the linked nodes were told last.
     rules_edition_t *draft;         // Held, or NULL: a newer edition that is not complete yet.

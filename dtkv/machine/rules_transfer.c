@@ -8,8 +8,6 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_level.h"
-#include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/machine/rules_board_private.h"
 #include "raft/machine/raft_pacer.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -24,8 +22,8 @@ static bool s_is_small (const rules_board_t *self, const rules_edition_t *editio
     return dtkv_access_size (&edition->access) <= self->whole_bytes;
 }
 
-// Whether a group below feature level 11 could have made these rules.
-static bool s_is_within_old_limits (const dtkv_access_t *access)
+// Whether the catalog and the node's file hold these rules in their whole form.
+static bool s_is_kept_whole (const dtkv_access_t *access)
 {
     return access->bytes <= DTKV_ACCESS_BYTES_MAX &&
            access->limits_bytes <= DTKV_ACCESS_BYTES_MAX / 4;
@@ -33,7 +31,7 @@ static bool s_is_within_old_limits (const dtkv_access_t *access)
 
 static bool s_fits_message (const dtkv_access_t *access)
 {
-    return s_is_within_old_limits (access) || dtkv_access_size (access) <= MESSAGE_BYTES_MAX;
+    return s_is_kept_whole (access) || dtkv_access_size (access) <= MESSAGE_BYTES_MAX;
 }
 
 static dtkv_rules_writing_t s_writing (const rules_board_t *self, const rules_edition_t *edition)
@@ -97,24 +95,17 @@ typedef enum { S_NOTHING, S_PAGE, S_ALL } s_proposed_t;
 static s_proposed_t s_propose (const rules_board_t *self, net_log_t *log,
                                const rules_edition_t *latest, const dtkv_access_t *base)
 {
-    // Changes raise the group's level, which ends the way back to an older version.
-    const bool wants_changes =
-        !s_is_small (self, latest) &&
-        (log->level >= DT_LEVEL_LARGE_RULES || !s_is_within_old_limits (&latest->access));
     s_proposed_t proposed = S_NOTHING;
     dt_buffer_t payload = {0};
-    if (wants_changes && base) {
+    if (s_is_small (self, latest)) {
+        rules_edition_write (latest, &payload);
+        proposed = log->propose (log, DTKV_RULES_COPY, &payload) ? S_ALL : S_NOTHING;
+    } else if (base) {
         const dtkv_rules_writing_t writing = s_writing (self, latest);
         const bool is_last = dtkv_rules_write_changes (&writing, base, &payload);
         if (log->propose (log, DTKV_RULES_COPY, &payload)) {
             proposed = is_last ? S_ALL : S_PAGE;
         }
-    }
-    if (proposed == S_NOTHING && (!wants_changes || log->level < DT_LEVEL_LARGE_RULES) &&
-        s_fits_message (&latest->access)) {
-        dt_buffer_clear (&payload);
-        rules_edition_write (latest, &payload);
-        proposed = log->propose (log, DTKV_RULES_COPY, &payload) ? S_ALL : S_NOTHING;
     }
     dt_buffer_deinit (&payload);
     return proposed;
@@ -156,68 +147,9 @@ static bool s_renew (void *argument, net_log_t *log)
     return is_done || proposed == S_ALL;
 }
 
-// --- older nodes ---------------------------------------------------------------------------------
-
-static bool s_note_older (void *argument, uint32_t node_id)
-{
-    rules_board_t *self = argument;
-    atomic_store (&self->older, node_id);
-    pthread_mutex_lock (&self->lock);
-    const bool can = node_id == 0 || !self->latest || s_fits_message (&self->latest->access);
-    pthread_mutex_unlock (&self->lock);
-    return can;
-}
-
-static uint32_t s_older (void *argument, uint32_t group_id)
-{
-    rules_board_t *self = argument;
-    uint32_t node_id = atomic_load_explicit (&self->older, memory_order_relaxed);
-    if (node_id != 0) {
-        pthread_mutex_lock (&self->lock);
-        node_id = rules_board_group (self, group_id)->own ? node_id : 0;
-        pthread_mutex_unlock (&self->lock);
-    }
-    return node_id;
-}
-
-typedef struct {
-    dtkv_access_t access; // Borrowed. Its sizes grow with each place.
-    bool grows;
-} s_growth_t;
-
-static void s_grow (void *context, const dtkv_place_t *place)
-{
-    s_growth_t *self = context;
-    if (!place->value) {
-        return;
-    }
-    msgpack_slice_t name;
-    const uint64_t growth = dtkv_access_growth (&self->access, &place->path, place->value->bytes);
-    const bool of_limits = dtkv_access_name_below (&place->path, DTKV_ACCESS_PATH_LIMITS, &name);
-    *(of_limits ? &self->access.limits_bytes : &self->access.bytes) += growth;
-    self->grows |= growth > 0;
-}
-
-// Writes that are not applied yet do not count. A message has room for far more than they can add.
-static bool s_outgrows (void *argument, uint16_t operation, const uint8_t *body, size_t bytes)
-{
-    const dtkv_limits_t limits = DTKV_LIMITS_WIDEST;
-    dtkv_request_t request;
-    if (bytes == 0 || !memmem (body, bytes, DTKV_ACCESS_PATH, strlen (DTKV_ACCESS_PATH)) ||
-        dtkv_request_decode (&request, operation, body, bytes, &limits) != 0) {
-        return false;
-    }
-    rules_edition_t *latest = NULL;
-    rules_board_take (argument, &latest);
-    s_growth_t growth = {.access = latest ? latest->access : (dtkv_access_t){0}};
-    dtkv_visit (operation, &request, &limits, s_grow, &growth);
-    rules_edition_release (&latest);
-    return growth.grows && !s_is_within_old_limits (&growth.access);
-}
-
 // --- other nodes ---------------------------------------------------------------------------------
 
-// Copies stay here: a node of version 0.2.0 would take them for the real rules.
+// Copies stay here: the message cannot say that they are not the real rules.
 static void s_tell (void *argument, net_telling_t telling, dt_buffer_t *rules)
 {
     rules_board_t *self = argument;
@@ -235,8 +167,7 @@ static void s_tell (void *argument, net_telling_t telling, dt_buffer_t *rules)
         pthread_mutex_unlock (&self->lock);
     }
     const dtkv_access_t *access = &latest->access;
-    if (s_is_small (self, latest) || (telling == NET_TELL_OLDER && s_fits_message (access)) ||
-        (telling == NET_TELL_CATALOG && s_is_within_old_limits (access))) {
+    if (s_is_small (self, latest) || (telling == NET_TELL_CATALOG && s_is_kept_whole (access))) {
         rules_edition_write (latest, rules);
     } else if (told != latest) {
         const dtkv_rules_writing_t writing = s_writing (self, latest);
@@ -417,7 +348,7 @@ static void s_pause (raft_pacer_t *pacer, uint64_t work_ns)
     ((const s_pauser_t *) pacer)->pause ();
 }
 
-// Older versions read only whole rules, but these have to be sorted in one step.
+// Whole rules have to be sorted in one step, so large ones are written as buckets.
 static void s_write_record (void *argument, void (*pause) (void), dt_buffer_t *out)
 {
     rules_edition_t *latest = s_hold_sure (argument);
@@ -429,7 +360,7 @@ static void s_write_record (void *argument, void (*pause) (void), dt_buffer_t *o
     dtkv_rules_writing_t writing = s_writing (argument, latest);
     writing.page_bytes = SIZE_MAX;
     writing.pacer = pause ? &pauser.pacer : NULL;
-    if (s_is_within_old_limits (&latest->access)) {
+    if (s_is_kept_whole (&latest->access)) {
         dtkv_rules_write (&writing, &rules);
     } else {
         dtkv_rules_write_buckets (&writing, (msgpack_slice_t){0}, &rules);
@@ -443,9 +374,6 @@ void rules_transfer_connect (net_guard_t *guard)
 {
     guard->lacks = s_lacks;
     guard->renew = s_renew;
-    guard->note_older = s_note_older;
-    guard->older = s_older;
-    guard->outgrows = s_outgrows;
     guard->tell = s_tell;
     guard->hear = s_hear;
     guard->write_question = s_write_question;

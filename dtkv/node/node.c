@@ -346,7 +346,7 @@ static int s_new_node (node_t *self)
         .on_wrong_directory = self->config->join ? NULL : s_on_wrong_directory,
         .wrong_directory_argument = self,
         .is_self_made = self->is_self_made,
-        .level = dtkv_request_level,
+        .level = dtkv_operation_level,
         .new_machine = node_factory_new_machine,
         .lacks_machine = node_factory_lacks_machine,
         .machine_argument = &self->factory,

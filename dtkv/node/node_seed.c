@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "dtkv/node/node_keys.h"
 #include "raft/hosting/raft_seeds.h"
@@ -124,7 +125,7 @@ static int s_save (const s_work_t *self)
 
 // --- the seed ------------------------------------------------------------------------------------
 
-static int s_explain (const s_work_t *self, peer_seed_outcome_t outcome, uint64_t cluster_id)
+static int s_explain (const s_work_t *self, peer_seed_outcome_t outcome)
 {
     const char *seed = self->config->seed;
     node_complaint_t *why = self->why;
@@ -149,11 +150,7 @@ static int s_explain (const s_work_t *self, peer_seed_outcome_t outcome, uint64_
                               seed);
     }
     if (outcome == PEER_SEED_TOO_OLD) {
-        return node_complain (why,
-                              "seed: the node at %s is older than version 0.3.0 and cannot be a "
-                              "seed. Upgrade it, or start this node with --join yes --cluster-id "
-                              "%" PRIu64 " and the setting `members`",
-                              seed, cluster_id);
+        return node_complain (why, "seed: the node at %s " DT_TOO_OLD, seed);
     }
     if (*self->config->cluster_key) {
         return node_complain (
@@ -206,7 +203,7 @@ static int s_take_answer (s_work_t *self, const peer_seed_answer_t *answer, raft
     if (cursor.rc != 0 || answer->cluster_id == 0 ||
         !raft_seeds_read (members, cursor.place, msgpack_cursor_left (&cursor)) ||
         !s_complete_addresses (members, answer->node_id, config->seed)) {
-        return s_explain (self, PEER_SEED_SILENT, 0);
+        return s_explain (self, PEER_SEED_SILENT);
     }
     self->cluster_id = answer->cluster_id;
     self->members = *members;
@@ -234,7 +231,7 @@ static int s_ask (s_work_t *self)
     curve_wipe (&keys, sizeof keys);
     raft_seeds_t *members = dt_malloc (sizeof *members);
     rc = outcome == PEER_SEED_ANSWERED ? s_take_answer (self, &answer, members)
-                                       : s_explain (self, outcome, answer.cluster_id);
+                                       : s_explain (self, outcome);
     free (members);
     dt_buffer_deinit (&answer.body);
     return rc;

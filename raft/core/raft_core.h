@@ -78,6 +78,7 @@ typedef struct {
     uint16_t lease_max_ms;           // The same on all nodes, so only tests set it; 0: 1000.
     uint32_t lease_guard_ms;         // taken off every lease; 0: 5
     uint32_t level;                  // what this node can apply; 0: DT_LEVEL
+    uint32_t level_min;              // A leader raises its group to this level before it serves.
     uint32_t node_level;             // The highest of the node's other groups; 0 if it has none.
     uint32_t payload_bytes_max;      // the log takes no longer one; 0: LOG_ENTRY_PAYLOAD_BYTES_MAX
     uint64_t append_bytes_max;       // of entries in one message; 0: 512 KiB

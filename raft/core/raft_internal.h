@@ -177,6 +177,7 @@ enum { RAFT_ROUNDS_KEPT = 64 };
 // What only a leader has.
 typedef struct {
     raft_index_t own_first;    // first entry of its term
+    raft_index_t risen;        // The entry by which it ended a level that was too low; or 0.
     raft_index_t clock;        // last CLOCK entry of its term; 0: none
     int64_t since_ns;          // cluster time is since_cluster_ms plus what
     uint64_t since_cluster_ms; // passed since
@@ -599,6 +600,9 @@ bool raft_level_is_outdated (const raft_core_t *self, const raft_peer_t *peer);
 uint32_t raft_level_of_members (const raft_core_t *self);
 // Whether a leader's group is new: it has not recorded the data directory of any member yet.
 bool raft_level_is_founding (const raft_core_t *self);
+// Whether the group is below options.level_min, and whether this leader is to raise it now.
+bool raft_level_is_too_low (const raft_core_t *self);
+bool raft_level_must_rise (const raft_core_t *self);
 // The level at which a new group begins. This leader and all members that it has heard can apply it.
 uint32_t raft_level_of_founders (const raft_core_t *self);
 // Have entries of a level allowed, as LEADER, by an entry of their own if need be. 0, or why not.
@@ -829,7 +833,7 @@ bool raft_membership_lives (raft_core_t *self, const raft_node_list_t *voters);
 bool raft_succession_is_ready (raft_core_t *self, raft_node_id_t id);
 // Have the one new voter of a target observe until it has caught up: next, a copy of the
 // configuration in force, says so then. False: next is of no use, the target is another change, has
-// caught up already, or not all members know of successors.
+// caught up already, or the feature level is too low.
 bool raft_succession_begin (raft_core_t *self, const raft_config_t *target, raft_config_t *next);
 // Have an observer of `next` take another one's place once it has caught up. Nothing happens if they are
 // no observers, or not all members know of successors.

@@ -7,6 +7,9 @@
 // nor leads. Until then a node may go back to the older version. A setting of the group that older
 // versions do not know raises the level by the configuration it stands in.
 //
+// A group below the minimum level serves only stale reads. Its leader raises it as soon as a quorum
+// knows that level. No supported version is that old, so a silent member has no way back to lose.
+//
 // A new group does not wait for such an entry, because it could not raise its level once a member
 // is down. It begins at its founders' level:
 //
@@ -20,18 +23,17 @@
 //   could become unreadable. If it arrives later with an older version, it is outdated: it gets no
 //   entries until it is upgraded.
 // - A group that is added beside others does not begin above the highest of them, so that it does
-//   not end their node's way back. It may always begin at the level of 0.3.0, as in that release.
+//   not end their node's way back. It may always begin at the minimum.
 
 #include "base/dt_error.h"
 #include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "raft/core/raft_internal.h"
+#include "raft/core/raft_quorum.h"
 #include "raft/core/raft_trace.h"
 
 // A new leader gives its peers this many election timeouts to report their levels.
 enum { REPORT_TIMEOUTS = 2 };
-
-enum { LEVEL_OF_0_3_0 = DT_LEVEL_TOPICS };
 
 uint32_t raft_level_in_force (const raft_core_t *self)
 {
@@ -94,7 +96,7 @@ uint32_t raft_core_founded_level (const raft_core_t *self)
 uint32_t raft_level_of_founders (const raft_core_t *self)
 {
     const uint32_t beside = self->options.node_level;
-    const uint32_t allowed = beside > LEVEL_OF_0_3_0 ? beside : LEVEL_OF_0_3_0;
+    const uint32_t allowed = beside > DT_LEVEL_MIN ? beside : DT_LEVEL_MIN;
     uint32_t level = beside > 0 && allowed < self->options.level ? allowed : self->options.level;
     for (uint32_t i = 0; i < self->lead.peers_count; i++) {
         const raft_peer_t *peer = &self->lead.peers[i];
@@ -103,6 +105,51 @@ uint32_t raft_level_of_founders (const raft_core_t *self)
         }
     }
     return level;
+}
+
+bool raft_level_is_too_low (const raft_core_t *self)
+{
+    return raft_level_in_force (self) < self->options.level_min &&
+           !dt_planted (DT_PLANTED_LEVEL_TOO_LOW);
+}
+
+// Whether a quorum has reported that it knows the minimum level.
+static bool s_can_rise (const raft_core_t *self)
+{
+    raft_match_t levels[2 * RAFT_CONFIG_NODES_MAX + 1];
+    uint32_t count = 0;
+    levels[count++] = (raft_match_t){self->options.node_id, self->options.level};
+    for (uint32_t i = 0; i < self->lead.peers_count; i++) {
+        levels[count++] = (raft_match_t){self->lead.peers[i].id, self->lead.peers[i].level};
+    }
+    return raft_quorum_match (raft_core_config_now (self), levels, count) >=
+           self->options.level_min;
+}
+
+bool raft_level_must_rise (const raft_core_t *self)
+{
+    return raft_level_is_too_low (self) && !raft_level_is_founding (self) && s_can_rise (self);
+}
+
+static bool s_awaits_reports (const raft_core_t *self)
+{
+    return self->now_ns - self->lead.since_ns < REPORT_TIMEOUTS * raft_core_promise_ns (self);
+}
+
+// Why the group is still below the minimum level.
+static int s_judge_low_level (const raft_core_t *self, raft_node_id_t *node)
+{
+    if (s_awaits_reports (self) || s_can_rise (self)) {
+        return DT_ERR_NOT_READY;
+    }
+    for (uint32_t i = 0; i < self->lead.peers_count; i++) {
+        const raft_peer_t *peer = &self->lead.peers[i];
+        if (peer->level > 0 && peer->level < self->options.level_min) {
+            *node = peer->id;
+            return DT_ERR_UNKNOWN_OPERATION;
+        }
+    }
+    return DT_ERR_NOT_READY;
 }
 
 int raft_core_judge_level (const raft_core_t *self, uint32_t level, raft_node_id_t *node)
@@ -115,6 +162,9 @@ int raft_core_judge_level (const raft_core_t *self, uint32_t level, raft_node_id
     if (level > self->options.level) {
         return DT_ERR_UNKNOWN_OPERATION;
     }
+    if (raft_level_is_too_low (self)) {
+        return s_judge_low_level (self, node);
+    }
     int rc = 0;
     for (uint32_t i = 0; i < self->lead.peers_count; i++) {
         const raft_peer_t *peer = &self->lead.peers[i];
@@ -126,11 +176,7 @@ int raft_core_judge_level (const raft_core_t *self, uint32_t level, raft_node_id
             return DT_ERR_UNKNOWN_OPERATION;
         }
         // A silent member may run an older version, or its operator may want to go back to one.
-        if (self->now_ns - self->lead.since_ns < REPORT_TIMEOUTS * raft_core_promise_ns (self)) {
-            rc = DT_ERR_NOT_READY;
-        } else if (!raft_level_is_founding (self)) {
-            rc = DT_ERR_NO_QUORUM;
-        }
+        rc = s_awaits_reports (self) ? DT_ERR_NOT_READY : DT_ERR_NO_QUORUM;
     }
     return rc;
 }

@@ -17,12 +17,8 @@
 #include "raft/core/raft_trace.h"
 
 // A leader that just began waits this long for all members to show their directories, so that one
-// entry can note them all.
+// entry can note them all. In a new group that entry also sets the level, so clients wait for it.
 enum { DIRECTORIES_AFTER_TIMEOUTS = 2 };
-
-// In a new group that entry also sets the level (raft_level.c), which would shut out a founder
-// that runs an older version and is merely slow to start. So the leader waits longer.
-enum { FOUNDERS_AFTER_TIMEOUTS = 10 };
 
 static const raft_config_at_t *s_latest (const raft_core_t *self)
 {
@@ -455,23 +451,36 @@ static bool s_has_new_directories (raft_core_t *self, const raft_config_t *confi
         return news;
     }
     raft_sleep_wake (self, "the group has not yet recorded its members' data directories");
-    int64_t timeouts =
-        raft_level_is_founding (self) ? FOUNDERS_AFTER_TIMEOUTS : DIRECTORIES_AFTER_TIMEOUTS;
-    return self->now_ns - self->lead.since_ns > timeouts * raft_core_promise_ns (self);
+    return self->now_ns - self->lead.since_ns >
+           DIRECTORIES_AFTER_TIMEOUTS * raft_core_promise_ns (self);
+}
+
+static void s_propose_level (raft_core_t *self, raft_config_t *next, uint32_t level,
+                             raft_effects_t *effects)
+{
+    const bool was_too_low = raft_level_is_too_low (self);
+    raft_config_raise_at (next, level, &self->options.presets);
+    const raft_index_t index = raft_propose_config (self, next, effects);
+    self->lead.risen = was_too_low ? index : self->lead.risen;
+}
+
+static void s_rise (raft_core_t *self, raft_effects_t *effects)
+{
+    raft_config_t next = s_latest (self)->config;
+    raft_trace (self, DT_LOG_INFO, "raise level to %u, the minimum", self->options.level_min);
+    s_propose_level (self, &next, self->options.level_min, effects);
 }
 
 static void s_note_directories (raft_core_t *self, raft_effects_t *effects)
 {
     raft_config_t next = s_latest (self)->config;
-    if (raft_level_is_founding (self)) {
-        raft_config_raise_at (&next, raft_level_of_founders (self), &self->options.presets);
-    }
+    const uint32_t level = raft_level_is_founding (self) ? raft_level_of_founders (self) : 0;
     for (uint32_t i = 0; i < next.nodes_count; i++) {
         if (next.nodes[i].directory_id == 0) {
             next.nodes[i].directory_id = s_shown (self, next.nodes[i].id);
         }
     }
-    raft_propose_config (self, &next, effects);
+    s_propose_level (self, &next, level, effects);
 }
 
 void raft_membership_peer_renews (raft_core_t *self, const raft_event_t *event,
@@ -561,7 +570,9 @@ void raft_membership_settle (raft_core_t *self, raft_effects_t *effects)
     if (latest->index > self->commit || ends || self->transfer.to != 0) {
         return;
     }
-    if (raft_config_is_joint (&latest->config)) {
+    if (raft_level_must_rise (self)) {
+        s_rise (self, effects);
+    } else if (raft_config_is_joint (&latest->config)) {
         if (latest->config.auto_commit) {
             s_auto_commit (self, effects);
         }

@@ -221,6 +221,10 @@ static int s_may_append (raft_core_t *self, const batch_facts_t *facts, raft_roo
         *why = "this node's state has diverged";
         return DT_ERR_NOT_READY;
     }
+    if (raft_level_is_too_low (self)) {
+        *why = "the feature level is too low";
+        return DT_ERR_NOT_READY;
+    }
     if (self->settings.values[GROUP_SETTING_READ_ONLY] && needs != RAFT_ROOM_NONE) {
         *why = "the group is read-only";
         return DT_ERR_READ_ONLY;

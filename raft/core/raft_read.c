@@ -151,6 +151,7 @@ static void s_stage_at_leader (raft_core_t *self, raft_pending_read_t *read)
     if (dt_planted (DT_PLANTED_NO_NOOP)) {
         index = self->commit;
     }
+    index = lead->risen > index ? lead->risen : index;
     read->index = index > read->index ? index : read->index;
     if (raft_core_is_alone (self) || (read->lease_will_do && raft_lease_holds (self))) {
         read->stage = RAFT_STAGE_APPLY;
@@ -189,6 +190,10 @@ static int s_stage (raft_core_t *self, const raft_event_t *event, raft_pending_r
     if (stale && (!read->bounded || s_age_ns (self) <= age_ns_max)) {
         read->stage = RAFT_STAGE_APPLY;
         return 0;
+    }
+    if (self->role == RAFT_LEADER && raft_level_is_too_low (self)) {
+        *why = "the feature level is too low";
+        return read->bounded ? DT_ERR_TOO_STALE : DT_ERR_NOT_READY;
     }
     if (self->role == RAFT_LEADER) {
         s_stage_at_leader (self, read);
@@ -289,7 +294,7 @@ void raft_read_on_question (raft_core_t *self, const raft_message_t *message,
         rc = DT_ERR_BUSY;
     } else if (message->read.repairs) {
         rc = DT_ERR_NOT_READY; // no quorum may be needed: perhaps there is none without the asker
-    } else if (raft_origin_doubts_follower (self, message->from)) {
+    } else if (raft_origin_doubts_follower (self, message->from) || raft_level_is_too_low (self)) {
         rc = DT_ERR_NOT_READY;
     }
     if (rc != 0) {

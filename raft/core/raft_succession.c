@@ -48,27 +48,6 @@ static bool s_keeps_observers (const raft_config_t *now, const raft_config_t *ta
     return raft_node_list_equal (&before, &target->observers);
 }
 
-// Whether every member's version can decode a configuration with successors. A member that cannot
-// would stop at that entry, and during a rolling upgrade the group could lose its quorum.
-//
-// The successor and the node that it replaces need not have reported a version. The first may not
-// have started yet and the second may be dead, which is the usual reason to replace it. If one of
-// them turns out to be too old, it makes no progress, and the group is no worse off than before.
-static bool s_members_support_successors (const raft_core_t *self, raft_node_id_t id,
-                                          raft_node_id_t succeeds)
-{
-    if (raft_level_in_force (self) >= DT_LEVEL_SUCCESSORS) {
-        return true;
-    }
-    bool known = self->options.level >= DT_LEVEL_SUCCESSORS;
-    for (uint32_t i = 0; i < self->lead.peers_count; i++) {
-        const raft_peer_t *peer = &self->lead.peers[i];
-        bool silent = peer->level == 0 && (peer->id == id || peer->id == succeeds);
-        known = known && (peer->leaving || silent || peer->level >= DT_LEVEL_SUCCESSORS);
-    }
-    return known;
-}
-
 // A few entries may be much data. Their weight is known only while they are in memory or in flight.
 static bool s_lacks_much (raft_core_t *self, const raft_peer_t *peer)
 {
@@ -108,7 +87,7 @@ bool raft_succession_begin (raft_core_t *self, const raft_config_t *target, raft
         return false;
     }
     // A node that is ready needs no waiting period: the ordinary change promotes it at once.
-    if (raft_succession_is_ready (self, id) || !s_members_support_successors (self, id, leaves)) {
+    if (raft_succession_is_ready (self, id) || raft_level_is_too_low (self)) {
         return false;
     }
     const raft_node_info_t *known = raft_config_node (now, id);
@@ -139,8 +118,7 @@ void raft_succession_plan (const raft_core_t *self, const raft_change_t *change,
     bool two_observers = change->successor != change->succeeds &&
                          raft_node_list_has (&next->observers, change->successor) &&
                          raft_node_list_has (&next->observers, change->succeeds);
-    if (!unplanned || !two_observers ||
-        !s_members_support_successors (self, change->successor, change->succeeds)) {
+    if (!unplanned || !two_observers || raft_level_is_too_low (self)) {
         return;
     }
     raft_node_info_t node = *known;

@@ -77,8 +77,7 @@ void raft_group_step (raft_group_t *self, raft_event_t *event)
 
 static uint32_t s_level (const raft_group_t *self, const net_request_t *request)
 {
-    return self->options.level (request->proven ? request->principal : 0, request->operation,
-                                request->body, request->body_bytes);
+    return self->options.level (request->operation, request->body, request->body_bytes);
 }
 
 // Refuse what a member does not know yet, and leave the rest. What is left may ask for `level`.
@@ -175,7 +174,6 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
                                "the group's access rules are being updated; try again soon");
         return;
     }
-    raft_group_refuse_large_rules (self, requests);
     raft_group_admit (self, requests);
     raft_bound_t bound;
     raft_core_bound (self->core, &bound);
@@ -214,6 +212,8 @@ static void s_on_requests (raft_group_t *self, net_requests_t *requests)
     } else if (raft_group_is_out_of_service (self, requests)) {
         raft_group_refuse_all (self, requests, DT_ERR_NOT_LEADER,
                                "the group was revived without this node's replica; ask another node");
+    } else if (raft_group_refuse_for_old_members (self, requests)) {
+        return;
     } else if (requests->message.type == NET_WRITE) {
         s_propose (self, requests);
     } else if (requests->message.type == NET_READ && self->watched.is_stalled &&

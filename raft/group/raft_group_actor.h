@@ -57,7 +57,7 @@ typedef struct {
     uint32_t heartbeat_ms;          //
     group_settings_t presets;       //
     // What an operation asks of those who apply it (base/dt_level.h); NULL: they all know it.
-    uint32_t (*level) (uint64_t who, uint16_t operation, const uint8_t *body, size_t bytes);
+    uint32_t (*level) (uint16_t operation, const uint8_t *body, size_t bytes);
     bool no_lease;                   //
     uint64_t log_keep_entries;       //
     uint64_t log_keep_bytes;         //

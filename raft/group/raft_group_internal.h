@@ -75,7 +75,6 @@ typedef struct {
     bool must_ask;          // The next round is due at once.
     raft_term_t round_term; // Of the last round,
     int64_t round_ns;       // and when that was.
-    int64_t asked_ms;       // As in the last question.
     raft_clocks_t clocks;
 } raft_group_wall_t;
 
@@ -189,8 +188,6 @@ void raft_group_resume_waiting (raft_group_t *self, raft_group_propose_fn *propo
 bool raft_group_renew_rules (raft_group_t *self, bool first);
 // Have the core append a CLOCK entry if one is due, after the rules that the group lacks.
 void raft_group_propose_clock (raft_group_t *self);
-// Refuse and take out the writes that would make the rules too large for an older node.
-void raft_group_refuse_large_rules (raft_group_t *self, net_requests_t *requests);
 // The guard has news, or the group has started.
 void raft_group_on_rules (raft_group_t *self);
 // Tell the keeper who the members are, if the rules are made in this group.
@@ -263,7 +260,9 @@ void raft_group_refuse_after (raft_group_t *self, const net_requests_t *requests
 // The same for one that a member does not know, or may not (raft_core_judge_level).
 void raft_group_refuse_newer (raft_group_t *self, const net_requests_t *requests, uint32_t at,
                               int rc, raft_node_id_t node);
-// The same for all of them, which are freed.
+// Refuse and free them if old members keep the group below the minimum level. Returns whether it did.
+bool raft_group_refuse_for_old_members (raft_group_t *self, net_requests_t *requests);
+// Refuse all of them, which are freed.
 void raft_group_refuse_all (raft_group_t *self, net_requests_t *requests, int rc, const char *text);
 // Answer the only request there is, and free it.
 void raft_group_answer (raft_group_t *self, net_requests_t *requests, int rc, uint64_t index,

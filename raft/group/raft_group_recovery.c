@@ -6,6 +6,7 @@
 
 #include "actors/actor_host.h"
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "raft/group/raft_group_internal.h"
 
@@ -179,6 +180,7 @@ static raft_core_options_t s_options (raft_group_t *self, const log_writer_opene
     options.is_new = opened->hard_state.term == 0 && opened->last == 0 && !self->loaded->found;
     options.opened_ns = self->opened_ns;
     options.bootstrap = self->bootstrap;
+    options.level_min = DT_LEVEL_MIN;
     options.node_level = self->options.node_level ? atomic_load (self->options.node_level) : 0;
     options.election_timeout_ms = self->options.election_timeout_ms;
     options.lease_max_ms = self->options.lease_max_ms;

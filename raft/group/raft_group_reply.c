@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "raft/group/raft_group_internal.h"
 
 void raft_group_send_replies (raft_group_t *self, net_replies_t *replies)
@@ -87,6 +88,19 @@ void raft_group_refuse_newer (raft_group_t *self, const net_requests_t *requests
                                     "support this request: start it, or remove it from the group",
               node);
     raft_group_refuse (self, requests, at, at + 1, rc, text);
+}
+
+bool raft_group_refuse_for_old_members (raft_group_t *self, net_requests_t *requests)
+{
+    raft_node_id_t node = 0;
+    if (requests->message.type == NET_ADMIN || requests->read_mode == RAFT_READ_STALE ||
+        raft_core_judge_level (self->core, DT_LEVEL_MIN, &node) != DT_ERR_UNKNOWN_OPERATION) {
+        return false;
+    }
+    char text[160];
+    snprintf (text, sizeof text, "node %" PRIu32 " " DT_TOO_OLD, node);
+    raft_group_refuse_all (self, requests, DT_ERR_UNKNOWN_OPERATION, text);
+    return true;
 }
 
 void raft_group_refuse_all (raft_group_t *self, net_requests_t *requests, int rc, const char *text)

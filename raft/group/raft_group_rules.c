@@ -12,7 +12,6 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
-#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "raft/group/raft_group_internal.h"
 #include "raft/machine/raft_topic_outbox.h"
@@ -42,15 +41,12 @@ static bool s_propose (net_log_t *log, uint16_t operation, dt_buffer_t *payload)
         .type = LOG_ENTRY_COMMAND,
         .proven = 1,
     };
-    uint32_t level = self->options.level ? self->options.level (1, operation, data, bytes) : 0;
-    raft_group_step (
-        self,
-        &(raft_event_t){.kind = RAFT_EVENT_PROPOSE,
-                        .propose = {.batch = batch, .level = level, .needs = RAFT_ROOM_REMOVALS}});
-    // If the level had to be raised first, that entry alone may have been taken.
+    raft_group_step (self,
+                     &(raft_event_t){.kind = RAFT_EVENT_PROPOSE,
+                                     .propose = {.batch = batch, .needs = RAFT_ROOM_REMOVALS}});
     const uint64_t last = raft_group_last_as_leader (self);
     self->rules.index = last > before ? last : self->rules.index;
-    return last > before + (level > log->level);
+    return last > before;
 }
 
 // Entries of earlier terms may bring rules of which this node does not know yet.
@@ -75,41 +71,12 @@ bool raft_group_renew_rules (raft_group_t *self, bool first)
         return true;
     }
     s_log_t log = {
-        {self->options.group_id, status.level, rules->term, self->applied >= rules->index,
-         s_propose},
+        {self->options.group_id, rules->term, self->applied >= rules->index, s_propose},
         self,
     };
     const bool is_done = guard->renew (guard->argument, &log.log);
     rules->is_unfinished = !is_done && self->applied < rules->index;
     return is_done;
-}
-
-static bool s_outgrows (void *argument, const net_request_t *request)
-{
-    const net_guard_t *guard = argument;
-    return guard->outgrows (guard->argument, request->operation, request->body,
-                            request->body_bytes);
-}
-
-// Below the feature level, the state machine refuses such writes by itself.
-void raft_group_refuse_large_rules (raft_group_t *self, net_requests_t *requests)
-{
-    net_guard_t *guard = &self->options.guard;
-    const uint32_t older =
-        guard->older ? guard->older (guard->argument, self->options.group_id) : 0;
-    raft_status_t status;
-    net_requests_t *refused =
-        older != 0 && s_leads (self, &status) && status.level >= DT_LEVEL_LARGE_RULES
-            ? net_requests_split (requests, s_outgrows, guard)
-            : NULL;
-    if (refused) {
-        char text[200];
-        snprintf (text, sizeof text,
-                  "the access rules would exceed 1 MiB (or 256 KiB of limits), which node %u does "
-                  "not support because it runs an older version; upgrade that node first",
-                  older);
-        raft_group_refuse_all (self, refused, DT_ERR_UNKNOWN_OPERATION, text);
-    }
 }
 
 // A log that refuses the rules refuses all writes too. Leases must still end there.
@@ -120,9 +87,8 @@ void raft_group_propose_clock (raft_group_t *self)
     }
     (void) raft_group_renew_rules (self, false);
     const raft_topic_gate_t *gate = self->options.topic_gate;
-    // Only schedules heed it. Older releases must get the entry as they would have written it.
-    const bool is_low = gate && raft_core_founded_level (self->core) >= DT_LEVEL_CORRECTIONS &&
-                        raft_group_low_disk_node (self, self->env->now_ns (self->env)) != 0;
+    // Only schedules heed it.
+    const bool is_low = gate && raft_group_low_disk_node (self, self->env->now_ns (self->env)) != 0;
     raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK,
                                            .clock_operation = is_low ? RAFT_CLOCK_DISK_LOW : 0});
 }

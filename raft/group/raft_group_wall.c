@@ -2,13 +2,11 @@
 //
 //     [ wall-ms, purpose, confirmed-ms, asked-ms ]
 //
-// An answer repeats the question's asked-ms, which shows how long it took. Version 0.4.0 has only the first
-// two elements. Earlier ones do not know the message, so it needs feature level 11.
+// An answer repeats the question's asked-ms, which shows how long it took.
 //
 // A candidate's question precedes its request for votes, so it has answers before it writes an entry. In a
 // group with timers for a time of day, followers ask too, and a node that is behind another raises the alarm.
 
-#include "base/dt_level.h"
 #include "raft/group/raft_group_internal.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -17,11 +15,8 @@
 #define REPEAT_NS    (10000 * MS)
 #define ASK_AGAIN_NS (2000 * MS)
 
-typedef enum {
-    PURPOSE_TELL = 0, // The answer to a time that was not ahead.
-    PURPOSE_ASK = 1,
-    PURPOSE_WARN = 2, // The answer to a time that was ahead. Version 0.4.0 needs the distinction.
-} s_purpose_t;
+// Any other purpose is an answer too.
+typedef enum { PURPOSE_TELL = 0, PURPOSE_ASK = 1 } s_purpose_t;
 
 static int64_t s_passed_ms (const raft_group_t *self)
 {
@@ -48,13 +43,12 @@ static void s_send (raft_group_t *self, raft_node_id_t node_id, s_purpose_t purp
 
 static void s_ask (raft_group_t *self, raft_node_id_t node_id)
 {
-    self->wall.asked_ms = s_passed_ms (self);
-    s_send (self, node_id, PURPOSE_ASK, self->wall.asked_ms);
+    s_send (self, node_id, PURPOSE_ASK, s_passed_ms (self));
 }
 
 static bool s_can_ask (const raft_group_t *self)
 {
-    return self->peers && self->core && raft_core_founded_level (self->core) >= DT_LEVEL_WALL_TIME;
+    return self->peers && self->core && raft_core_founded_level (self->core) > 0;
 }
 
 // Whether other clocks have a say.
@@ -174,17 +168,15 @@ void raft_group_on_wall_time (raft_group_t *self, peer_message_t *peer)
     const uint32_t elements = msgpack_cursor_array (&cursor);
     raft_clock_reading_t reading = {.node_id = peer->node_id, .passed_ms = s_passed_ms (self)};
     reading.wall_ms = s_read_ms (&cursor);
-    const uint64_t purpose = elements > 1 ? msgpack_cursor_uint (&cursor) : PURPOSE_TELL;
-    reading.confirmed_ms = elements > 2 ? s_read_ms (&cursor) : 0;
-    const int64_t asked_ms = elements > 3 ? s_read_ms (&cursor) : self->wall.asked_ms;
+    const uint64_t purpose = msgpack_cursor_uint (&cursor);
+    reading.confirmed_ms = s_read_ms (&cursor);
+    const int64_t asked_ms = s_read_ms (&cursor);
     reading.is_prompt = purpose != PURPOSE_ASK && asked_ms <= reading.passed_ms &&
                         reading.passed_ms - asked_ms < RAFT_WALL_JUMP_MS;
-    if (elements > 0 && cursor.rc == 0 && !peer->stranger) {
+    if (elements >= 4 && cursor.rc == 0 && !peer->stranger) {
         s_hear (self, &reading, purpose != PURPOSE_ASK);
         if (purpose == PURPOSE_ASK) {
-            const bool is_ahead =
-                reading.wall_ms - self->env->wall_ms (self->env) >= RAFT_WALL_JUMP_MS;
-            s_send (self, peer->node_id, is_ahead ? PURPOSE_WARN : PURPOSE_TELL, asked_ms);
+            s_send (self, peer->node_id, PURPOSE_TELL, asked_ms);
         }
     }
     peer_message_destroy (&peer);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "raft/core/raft_origin.h"
 #include "raft/group/raft_wire.h"
@@ -122,7 +123,14 @@ void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id)
     if (s_is_restored_elsewhere (self, self->options->default_group)) {
         s_say_gone (self, node_id, self->options->default_group, 0);
     }
-    raft_keeper_note_older (self, node_id);
+    if (raft_hosts_is_below (&self->hosts, node_id, DT_LEVEL_MIN) &&
+        fiber_now_ns () >= self->warn_old_ns) {
+        self->warn_old_ns = fiber_now_ns () + WARN_AGAIN_NS;
+        dt_log_error (self->env, actor_name (self->actor),
+                      "node %u " DT_TOO_OLD ". Until then, this node sends it no log entries of groups "
+                      "at feature level 12 or above",
+                      node_id);
+    }
     raft_keeper_near_t *near = s_near (self, node_id);
     if (near && !near->answered) {
         near->answered = true;

@@ -38,9 +38,6 @@ typedef struct {
     uint64_t saved;      // A hash of what the file holds; 0: not known.
     uint32_t ahead;      // This node has newer rules and is yet to be asked; 0: none.
     int64_t ask_ahead_ns; // It is not asked before this time.
-    uint32_t older;      // This node runs a version before feature level 11; 0: none is known.
-    int64_t older_ns;    // It is taken to be gone after this time.
-    int64_t warn_older_ns; // The log does not say before this time that it lacks the rules.
     bool is_recalled;    // The file was read.
     bool is_saving;      // A fiber writes it.
     bool has_warned;     // The log says that the node still waits.
@@ -114,7 +111,7 @@ struct raft_keeper {
     raft_node_info_t *hubs;             // owned; this node is not among them
     uint32_t hubs_count;                // of hubs
     int64_t warn_unrestored_ns;         // No node without the backup is logged before this time.
-    int64_t warn_old_list_ns;           // Nor is a list that an old client may take for all groups.
+    int64_t warn_old_ns;                // Nor is a node that is too old.
     bool uses_seeds;                    // the seeds are among the hubs
 };
 
@@ -181,8 +178,6 @@ int raft_keeper_may_found (raft_keeper_t *self, const raft_keeper_request_t *req
 void raft_keeper_on_rules (raft_keeper_t *self);
 // Append the question that goes with what this node hosts.
 void raft_keeper_write_question (const raft_keeper_t *self, dt_buffer_t *question);
-// Take note if a node that has told what it hosts reads only whole rules.
-void raft_keeper_note_older (raft_keeper_t *self, uint32_t node_id);
 // Tell a node this one's rules unasked, if there are any.
 void raft_keeper_tell_rules (raft_keeper_t *self, uint32_t node_id);
 // Take the part of another keeper's message that is about rules.

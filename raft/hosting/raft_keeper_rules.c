@@ -1,7 +1,7 @@
 // How a keeper sees to it that its node knows the access rules (transport/net/net_guard.h).
 //
 // Changes also arrive with the cluster's catalog. These messages remain for nodes that are not sure
-// of the rules yet, for a catalog without a quorum, and for nodes of 0.2.0.
+// of the rules yet, and for a catalog without a quorum.
 //
 // Each message that says what a node hosts carries a question, which names the rules that the node is
 // sure of. The answer is empty unless the other node is sure and has something better. Large rules
@@ -16,7 +16,6 @@
 
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
-#include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "raft/hosting/raft_keeper_internal.h"
 #include "storage/node/record_file.h"
@@ -33,8 +32,7 @@
 #define UNANSWERED_NS MS (10000) // Then the log says that the rules may be outdated.
 #define WARN_AGAIN_NS MS (600000)
 #define SAVE_AGAIN_NS MS (10000)
-#define OLDER_NS      MS (60000) // An older node that has no link is remembered for so long.
-#define FOUND_NS      MS (3000)  // A new group waits so long for the node to learn the rules.
+#define FOUND_NS      MS (3000) // A new group waits so long for the node to learn the rules.
 
 enum {
     ELECTION_TIMEOUT_MS_DEFAULT = 1000,
@@ -163,11 +161,6 @@ static int64_t s_save_if_due (raft_keeper_t *self, int64_t now_ns)
 
 // --- other nodes ---------------------------------------------------------------------------------
 
-static bool s_is_older (const raft_keeper_t *self, uint32_t node_id)
-{
-    return raft_hosts_is_below (&self->hosts, node_id, DT_LEVEL_LARGE_RULES);
-}
-
 static void s_write_rules (const raft_keeper_t *self, net_telling_t telling, dt_buffer_t *rules)
 {
     const net_guard_t *guard = s_guard (self);
@@ -188,7 +181,7 @@ static void s_send_rules (raft_keeper_t *self, uint32_t node_id, const dt_buffer
 void raft_keeper_tell_rules (raft_keeper_t *self, uint32_t node_id)
 {
     dt_buffer_t rules = {0};
-    s_write_rules (self, s_is_older (self, node_id) ? NET_TELL_OLDER : NET_TELL_VERSION, &rules);
+    s_write_rules (self, NET_TELL_VERSION, &rules);
     s_send_rules (self, node_id, &rules);
     dt_buffer_deinit (&rules);
 }
@@ -199,11 +192,7 @@ void raft_keeper_on_rules (raft_keeper_t *self)
     dt_buffer_t news = {0};
     s_write_rules (self, NET_TELL_NEWS, &news);
     for (uint32_t i = 0; news.bytes > 0 && i < self->near_count; i++) {
-        if (s_is_older (self, self->near[i].node_id)) {
-            raft_keeper_tell_rules (self, self->near[i].node_id);
-        } else {
-            s_send_rules (self, self->near[i].node_id, &news);
-        }
+        s_send_rules (self, self->near[i].node_id, &news);
     }
     dt_buffer_deinit (&news);
     raft_node_pass_on_rules (self->node, self->actor);
@@ -214,27 +203,6 @@ void raft_keeper_write_question (const raft_keeper_t *self, dt_buffer_t *questio
     const net_guard_t *guard = s_guard (self);
     if (guard->write_question) {
         guard->write_question (guard->argument, question);
-    }
-}
-
-void raft_keeper_note_older (raft_keeper_t *self, uint32_t node_id)
-{
-    const net_guard_t *guard = s_guard (self);
-    raft_keeper_rules_t *rules = &self->rules;
-    const int64_t now_ns = fiber_now_ns ();
-    if (s_is_older (self, node_id)) {
-        rules->older = node_id;
-        rules->older_ns = now_ns + OLDER_NS;
-    } else if (rules->older == node_id || now_ns >= rules->older_ns) {
-        rules->older = 0;
-    }
-    if (guard->note_older && !guard->note_older (guard->argument, rules->older) &&
-        now_ns >= rules->warn_older_ns) {
-        rules->warn_older_ns = now_ns + WARN_AGAIN_NS;
-        dt_log_error (self->env, actor_name (self->actor),
-                      "node %u runs an older version, for which the access rules are too large. It "
-                      "does not learn of new or revoked permissions; stop it or upgrade it",
-                      rules->older);
     }
 }
 
@@ -350,7 +318,7 @@ static void s_warn_if_unanswered (raft_keeper_t *self, int64_t now_ns)
         dt_log_warn (self->env, actor_name (self->actor),
                      "no node in the setting `members` has answered for %" PRId64
                      " s, so this node may not learn of new or changed access rules. Add to "
-                     "`members` a reachable node that runs version 0.3.0 or later",
+                     "`members` a reachable node",
                      (now_ns - rules->answered_ns) / MS (1000));
     }
 }
@@ -364,10 +332,6 @@ static int64_t s_ask_if_due (raft_keeper_t *self, int64_t now_ns)
     }
     if (now_ns >= rules->ask_near_ns) {
         raft_keeper_review_hubs (self);
-        raft_keeper_note_older (self, 0);
-        for (uint32_t i = 0; i < self->near_count; i++) {
-            raft_keeper_note_older (self, self->near[i].node_id);
-        }
         if (!is_sure || !s_is_catalog_current (self) ||
             now_ns - rules->asked_near_ns >= ASK_RARELY_NS) {
             rules->asked_near_ns = now_ns;
@@ -442,7 +406,7 @@ static void s_stop_waiting_if_due (raft_keeper_t *self, int64_t now_ns)
         dt_log_warn (self->env, actor_name (self->actor),
                      "this node has not yet learned from another node whether there are access "
                      "rules, so it serves clients only through its admin socket. Check that a node "
-                     "in the setting `members` is reachable and runs version 0.3.0 or later");
+                     "in the setting `members` is reachable");
     }
 }
 

@@ -124,7 +124,7 @@ typedef struct {
     const char *data_name; // borrowed: how people call the data directory
     // What an operation asks of those who apply it (base/dt_level.h); NULL: every version knows
     // all.
-    uint32_t (*level) (uint64_t who, uint16_t operation, const uint8_t *body, size_t bytes);
+    uint32_t (*level) (uint16_t operation, const uint8_t *body, size_t bytes);
     // The machine of a group that comes with these settings; NULL: none. It returns NULL if the machine
     // cannot be used, and has logged why.
     dt_machine_t *(*new_machine) (void *argument, uint32_t group_id,

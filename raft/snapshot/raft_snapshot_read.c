@@ -123,22 +123,16 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
     int rc = protocol_piece_read ((msgpack_slice_t){request->body, request->body_bytes}, &index,
                                   &offset);
     const bool names_files = rc == 0 && owner->files && raft_files_are_named (owner->files, index);
-    const bool is_refused = names_files && requests->clients[0].predates_topics;
-    if (rc == 0 && owner->files && !is_refused) {
+    if (rc == 0 && owner->files) {
         raft_files_pin (owner->files, index);
     }
-    if (rc == 0 && !is_refused) {
+    if (rc == 0) {
         rc = s_read (self, index, offset, &got, &total);
     }
     if (rc == 0 && got > 0 && index == owner->kept.index) {
         owner->kept.until_ns = offset + got < total ? fiber_now_ns () + HOLD_NS : 0;
     }
-    if (is_refused) {
-        const char *text = "the group has topics, and this client is too old to save their "
-                           "messages: use `dtctl backup save` of version 0.3.0 or later";
-        dt_log_warn (owner->env, actor_name (owner->actor), "refusing a backup: %s", text);
-        net_replies_add (replies, requests, 0, &(net_answer_t){.code = CODE_REFUSED, .text = text});
-    } else if (rc != 0) {
+    if (rc != 0) {
         const char *missing = "this node has no such snapshot, or has deleted it: take a new one";
         net_replies_add (replies, requests, 0,
                          &(net_answer_t){

@@ -29,8 +29,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     code = kv_restore (&out, 100, &DTKV_LIMITS_DEFAULT, &restored);
     dt_assert (code == 0);
     dtkv_exchange_t exchange;
-    dtkv_exchange_init (&exchange, dtkv_store_tree (restored), true, &(dtkv_exchange_turn_t){0},
-                        NULL, 0);
+    dtkv_exchange_init (&exchange, dtkv_store_tree (restored), &(dtkv_exchange_turn_t){0}, NULL, 0);
     for (uint32_t i = 0; i < exchange.count; i++) {
         dtkv_question_take (&exchange.questions[i], (msgpack_slice_t){data, bytes});
     }

@@ -22,7 +22,6 @@ enum { GROUPS = 3, HINTS_MAX = 64, PATH_BYTES = 8192, MOUNTS = 3 };
 typedef struct {
     kv_fixture_t kv;
     bool is_down;
-    bool takes_turns;
     dtkv_exchange_turn_t turn;
     dtkv_link_t hints[HINTS_MAX];
     char paths[HINTS_MAX][PATH_BYTES]; // Of the hints.
@@ -59,8 +58,8 @@ static dtkv_exchange_change_t s_round (uint32_t id, dtkv_exchange_change_t least
 {
     s_group_t *group = &s_groups[id];
     dtkv_exchange_t exchange;
-    dtkv_exchange_init (&exchange, dtkv_store_tree (group->kv.store), true,
-                        group->takes_turns ? &group->turn : NULL, group->hints, group->hints_count);
+    dtkv_exchange_init (&exchange, dtkv_store_tree (group->kv.store), &group->turn, group->hints,
+                        group->hints_count);
     group->hints_count = 0;
     for (uint32_t i = 0; i < exchange.count; i++) {
         s_ask (id, &exchange.questions[i]);
@@ -106,18 +105,11 @@ static void s_setup (void)
         s_groups[id] = (s_group_t){0};
         kv_fixture_init (s_kv (id), &DTKV_LIMITS_DEFAULT);
         dtkv_store_agree (s_kv (id)->store, &(dtkv_agreed_t){.quotas = true});
+        dtkv_store_tell_level (s_kv (id)->store, DT_LEVEL_MIN);
     }
     s_mount (1, "a.x", 2);
     s_mount (1, "a.y", 2);
     s_mount (2, "a.x.n", 3);
-}
-
-static void s_take_turns (void)
-{
-    for (uint32_t id = 1; id <= GROUPS; id++) {
-        dtkv_store_tell_level (s_kv (id)->store, DT_LEVEL_CORRECTIONS);
-        s_groups[id].takes_turns = true;
-    }
 }
 
 static void s_teardown (void)
@@ -281,7 +273,7 @@ END_TEST
 
 START_TEST (the_entry_needs_its_level_and_is_no_operation_of_clients)
 {
-    ck_assert_uint_eq (dtkv_request_level (0, DTKV_REMOTE_SET, NULL, 0), DT_LEVEL_REMOTE_USAGE);
+    ck_assert_uint_eq (dtkv_operation_level (DTKV_REMOTE_SET, NULL, 0), DT_LEVEL_REMOTE_USAGE);
     ck_assert (!dtkv_operation_known (DTKV_REMOTE_SET));
     s_fill ();
     ck_assert_int_ne (kv_apply_text (s_kv (3), PROTOCOL_TRANSACTION, "[[] [[257 ['']]]]"), 0);
@@ -294,9 +286,10 @@ START_TEST (a_disk_quota_counts_the_messages_of_all_groups)
 {
     const char *near = "['a.t' [['0123456789']]]"; // Each message counts 25 bytes.
     const char *far = "['a.x.n.t' [['0123456789']]]";
+    dtkv_store_tell_level (s_kv (1)->store, DT_LEVEL_ATTACHED);
     ck_assert_int_eq (kv_put (s_kv (1), "@quota.a", "disk 25", PROTOCOL_FLAG_PARENTS),
                       DTKV_INVALID_VALUE);
-    dtkv_store_tell_level (s_kv (1)->store, DT_LEVEL_TOPICS);
+    dtkv_store_tell_level (s_kv (1)->store, DT_LEVEL_MIN);
     s_set (1, "@quota.a", "disk 25");
     ck_assert_int_eq (kv_apply_text (s_kv (1), PROTOCOL_TOPIC_SET, "['a.t' 0 []]"), 0);
     ck_assert_int_eq (kv_apply_text (s_kv (3), PROTOCOL_TOPIC_SET, "['a.x.n.t' 0 []]"), 0);
@@ -330,7 +323,6 @@ static void s_run_rounds (int rounds)
 START_TEST (a_quota_covers_more_mount_points_than_one_entry_can_describe)
 {
     enum { MANY = 300, ROUNDS = 24 };
-    s_take_turns ();
     char path[PATH_BYTES];
     char body[PATH_BYTES + 32];
     for (int i = 0; i < MANY; i++) {
@@ -351,9 +343,9 @@ START_TEST (a_quota_covers_more_mount_points_than_one_entry_can_describe)
         kv_snapshot (s_kv (id)->store, 4096, &stream);
         dtkv_store_destroy (&s_kv (id)->store);
         ck_assert_int_eq (kv_restore (&stream, 65536, &DTKV_LIMITS_DEFAULT, &s_kv (id)->store), 0);
+        dtkv_store_tell_level (s_kv (id)->store, DT_LEVEL_MIN);
         dt_buffer_deinit (&stream);
     }
-    s_take_turns ();
     for (int i = 0; i < MANY; i++) {
         s_long_path (path, i, ".l");
         ck_assert_int_eq (kv_put (s_kv (2), path, "", 0), DTKV_OVER_QUOTA);
@@ -385,11 +377,9 @@ END_TEST
 
 START_TEST (an_entry_with_changes_needs_level_11)
 {
+    dtkv_store_tell_level (s_kv (1)->store, DT_LEVEL_REMOTE_USAGE);
     ck_assert_int_eq (kv_apply_text (s_kv (1), DTKV_REMOTE_SET, "['' '']"), DTKV_CLIENT_REQ_ERROR);
-    const dt_buffer_t *body = &s_kv (1)->body;
-    ck_assert_uint_eq (dtkv_request_level (0, DTKV_REMOTE_SET, body->data, body->bytes),
-                       DT_LEVEL_CORRECTIONS);
-    s_take_turns ();
+    dtkv_store_tell_level (s_kv (1)->store, DT_LEVEL_CORRECTIONS);
     ck_assert_int_eq (kv_apply_text (s_kv (1), DTKV_REMOTE_SET, "['' '']"), DTKV_SUCCESS);
 }
 END_TEST
@@ -416,9 +406,6 @@ START_TEST (settled_groups_refuse_what_one_table_would)
     memset (values, -1, sizeof values);
     dt_random_t random;
     dt_random_init (&random, (uint64_t) _i);
-    if (_i % 2 == 0) {
-        s_take_turns ();
-    }
     s_set (1, "@quota.a", "keys 16\nbytes 90");
     s_set (2, "@quota.a/x", "keys 8\nbytes 50");
     int refused = 0;

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "base/dt_level.h"
-#include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"
@@ -140,8 +139,6 @@ END_TEST
 
 START_TEST (a_lower_level_refuses_what_is_new)
 {
-    static const uint8_t declares[] = {0x93, 0xa3, 't', '.', 'q', PROTOCOL_TOPIC_DECLARE, 0x90};
-    ck_assert_uint_eq (dtkv_operation_level (PROTOCOL_QUEUE_SET, declares, sizeof declares), 11);
     dtkv_store_tell_level (permit_kv.store, 10);
     ck_assert_int_eq (
         kv_put (&permit_kv, "@access.roles.r", "read a\ncreate a", PROTOCOL_FLAG_PARENTS),

@@ -9,7 +9,6 @@
 #include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
-#include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
@@ -194,26 +193,6 @@ START_TEST (quotas_hold_only_once_the_members_agreed)
     dtkv_store_agree (kv.store, &(dtkv_agreed_t){0}); // a configuration of a restored group
     ck_assert_int_eq (kv_put (&kv, "y", "", 0), DTKV_OVER_QUOTA);
     kv_fixture_deinit (&kv);
-}
-END_TEST
-
-static uint32_t s_level (uint16_t operation, const char *body)
-{
-    // Applied or not: the fixture leaves the body behind.
-    (void) kv_apply_text (&s_kv, operation, body);
-    return dtkv_operation_level (operation, s_kv.body.data, s_kv.body.bytes);
-}
-
-START_TEST (who_sets_a_quota_asks_for_members_that_know_it)
-{
-    ck_assert_uint_eq (s_level (PROTOCOL_PUT, "['@quota.a' 'keys 1']"), DT_LEVEL_QUOTA);
-    ck_assert_uint_eq (s_level (PROTOCOL_BATCH_PUT, "[[['b' ''] ['@quota.a' '']]]"),
-                       DT_LEVEL_QUOTA);
-    ck_assert_uint_eq (s_level (PROTOCOL_MOVE, "['b' '@quota.b']"), DT_LEVEL_QUOTA);
-    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[PUT ['@quota.a' '']]]]"),
-                       DT_LEVEL_QUOTA);
-    ck_assert_uint_eq (s_level (PROTOCOL_PUT, "['@quotas.a' 'keys 1']"), DT_LEVEL_FIRST);
-    ck_assert_uint_eq (s_level (PROTOCOL_BATCH_PUT, "[[['b' '@quota.a']]]"), DT_LEVEL_FIRST);
 }
 END_TEST
 
@@ -566,7 +545,6 @@ int main (void)
     tcase_add_test (tcase, a_refused_lock_leaves_nothing_behind_from_level_11_on);
     tcase_add_test (tcase, a_quota_that_says_nothing_is_refused);
     tcase_add_test (tcase, quotas_hold_only_once_the_members_agreed);
-    tcase_add_test (tcase, who_sets_a_quota_asks_for_members_that_know_it);
     tcase_add_test (tcase, every_path_has_one_name);
     tcase_add_test (tcase, values_are_read_as_they_are_written);
     tcase_add_loop_test (tcase, a_write_needs_exactly_the_keys_and_bytes_that_it_adds, 0,

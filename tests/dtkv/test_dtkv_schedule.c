@@ -8,7 +8,6 @@
 #include "base/dt_level.h"
 #include "dtkv/core/modules/topics/dtkv_schedule_ops.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/node/zones/node_zones.h"
 #include "storage/storage_bytes.h"
 #include "tests/dtkv/kv_request.h"
@@ -325,7 +324,6 @@ START_TEST (a_schedule_needs_a_name_free_headers_a_known_zone_and_its_level)
         const msgpack_slice_t body = {s_kv.body.data, s_kv.body.bytes};
         ck_assert_uint_eq (dtkv_schedule_unknown_zone (&zones, PROTOCOL_TRANSACTION, body).bytes,
                            strlen (unknown[i]));
-        ck_assert_uint_eq (dtkv_operation_level (PROTOCOL_TRANSACTION, body.data, body.bytes), 11);
     }
     dtkv_store_tell_level (s_kv.store, DT_LEVEL_TOPICS);
     SET (CLIENT_REQ_ERROR, "@daily", "");

@@ -261,7 +261,6 @@ static const struct {
     {"[[] [[TRANSACTION <[[] [[PUBLISH ['d.t' [['v']]]]]]>]]]", PROTOCOL_TRANSACTION, true},
     {"[[['l' 1]] TRANSACTION [[] [[PUBLISH ['d.t' [['v']]]]]]]", PROTOCOL_GUARDED, true},
     {"[[['l' 1]] POSITION_SET ['d.t.c' 0]]", PROTOCOL_GUARDED, false},
-    {"[[] [[TRANSACTION <[[[10 'd.t' 0]] [[PUT ['k' 'v']]]]>]]]", PROTOCOL_TRANSACTION, false},
 };
 
 START_TEST (the_leader_sees_topics_inside_other_requests)

@@ -400,30 +400,13 @@ static uint32_t s_level (uint16_t operation, const char *text)
 START_TEST (what_an_older_node_would_refuse_asks_for_a_level)
 {
     ck_assert_uint_eq (s_level (PROTOCOL_PUT, "['a' '1']"), DT_LEVEL_FIRST);
-    ck_assert_uint_eq (s_level (PROTOCOL_REMOVE, "['a']"), DT_LEVEL_FIRST);
-    ck_assert_uint_eq (s_level (PROTOCOL_REMOVE, "['a' 4]"), DT_LEVEL_FIRST);
-    ck_assert_uint_eq (s_level (PROTOCOL_REMOVE, "['a' 16388]"), DT_LEVEL_ABSENT_OK);
-    ck_assert_uint_eq (s_level (PROTOCOL_BATCH_REMOVE, "[['a'] 16384]"), DT_LEVEL_ABSENT_OK);
-    ck_assert_uint_eq (s_level (PROTOCOL_PUT_TEMP, "['a' '' 65536 128]"), DT_LEVEL_FIRST);
-    ck_assert_uint_eq (s_level (PROTOCOL_PUT_TEMP, "['a' '' 0 65536]"), DT_LEVEL_TAKE_OVER);
-    ck_assert_uint_eq (s_level (PROTOCOL_MKDIR_TEMP, "['a' 65536]"), DT_LEVEL_FIRST);
-    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[5 ['a' 131072]]]]"), DT_LEVEL_NO_VALUES);
-    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[108 ['a' nil nil 131072]]]]"),
-                       DT_LEVEL_NO_VALUES);
-    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[81 ['a' 0 65536]]]]"),
-                       DT_LEVEL_TAKE_OVER);
     ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[70 ['a']]]]"), DT_LEVEL_FIRST);
     ck_assert_uint_eq (s_level (PROTOCOL_RANGE_REMOVE, "['a' nil nil]"), DT_LEVEL_RANGES);
     ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [[6 ['a' '']] [108 ['a' nil nil]]]]"),
                        DT_LEVEL_RANGES);
-    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [] [[6 ['b' '']] [70 ['a' 16384]]]]"),
-                       DT_LEVEL_ABSENT_OK);
-    ck_assert_uint_eq (s_level (PROTOCOL_GUARDED, "[[['l' 1]] 70 ['a' 16384]]"),
-                       DT_LEVEL_ABSENT_OK);
-    ck_assert_uint_eq (s_level (PROTOCOL_GUARDED, "[[['l' 1]] 70 ['a' 1]]"), DT_LEVEL_FIRST);
-    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[[8 'a' [0 0 1]]] []]"), DT_LEVEL_ATTACHED);
-    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[[7 'a' 1]] [] [[89 <[[] []]>]]]"),
-                       DT_LEVEL_ATTACHED);
+    ck_assert_uint_eq (s_level (PROTOCOL_GUARDED, "[[['l' 1]] 109 ['a' nil nil]]"), DT_LEVEL_RANGES);
+    ck_assert_uint_eq (s_level (PROTOCOL_TRANSACTION, "[[] [] [[89 <[[] [[108 ['a' nil nil]]]]>]]]"),
+                       DT_LEVEL_RANGES);
     // Where no older node knows the flag, no newer one may take it.
     assert_code (kv_read_text (&s_kv, PROTOCOL_GET, "['a' 16384]"), CLIENT_REQ_ERROR);
 }

@@ -36,14 +36,19 @@ static void s_teardown (void)
     kv_move_deinit (&s_move);
 }
 
-static void s_ask (kv_fixture_t *group, uint32_t operation)
+static void s_ask_for (kv_fixture_t *group, uint32_t operation, int code)
 {
     const dtkv_watch_client_t client = {(const uint8_t *) "c", 1, 0};
     dt_buffer_clear (&group->reply);
     ck_assert_int_eq (dtkv_watch_local_request (s_watches[group == s_target], &client, 1, operation,
                                                 group->body.data, group->body.bytes, 0,
                                                 &group->reply),
-                      DTKV_SUCCESS);
+                      code);
+}
+
+static void s_ask (kv_fixture_t *group, uint32_t operation)
+{
+    s_ask_for (group, operation, DTKV_SUCCESS);
 }
 
 typedef struct {
@@ -54,6 +59,7 @@ typedef struct {
     bool reports_moves;
     uint32_t filters;
     const char *parts; // That option, in the notation of the fixture; or NULL.
+    int code;          // Of the request.
 } s_wanted_t;
 
 // Add a watch in a stream of its own, and return the result.
@@ -87,7 +93,7 @@ static const char *s_watch (kv_fixture_t *group, s_wanted_t wanted)
     msgpack_write_uint (body, wanted.after);
     msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_RESUMES);
     msgpack_write_bool (body, wanted.resumes);
-    s_ask (group, PROTOCOL_WATCH_ADD);
+    s_ask_for (group, PROTOCOL_WATCH_ADD, wanted.code);
     return kv_reply (group);
 }
 
@@ -277,13 +283,12 @@ START_TEST (an_index_alone_does_not_resume_a_watch_above_a_mount_point)
 }
 END_TEST
 
-START_TEST (a_watch_without_parts_continues_above_a_mount_point)
+START_TEST (a_watch_without_parts_ends_above_a_mount_point_and_is_refused_there)
 {
     s_watch (s_source, (s_wanted_t){"", 1001, 2, .resumes = true});
     ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['far' 2]"), DTKV_SUCCESS);
-    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1002;");
-    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['other' 2]"), DTKV_SUCCESS);
-    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1003;");
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1002;[[1 42 1002]]");
+    (void) s_watch (s_source, (s_wanted_t){"", 1002, 2, .code = DTKV_CLIENT_REQ_ERROR});
 }
 END_TEST
 
@@ -303,7 +308,7 @@ int main (void)
     tcase_add_test (tcase, a_part_is_awaited_until_it_is_attached);
     tcase_add_test (tcase, a_stream_is_held_before_an_arrival_that_it_does_not_expect);
     tcase_add_test (tcase, an_index_alone_does_not_resume_a_watch_above_a_mount_point);
-    tcase_add_test (tcase, a_watch_without_parts_continues_above_a_mount_point);
+    tcase_add_test (tcase, a_watch_without_parts_ends_above_a_mount_point_and_is_refused_there);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

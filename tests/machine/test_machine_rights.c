@@ -72,7 +72,7 @@ static void s_grant (const char *grant)
     ck_assert (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE);
     rules_board_note (s_board, 1, s_source.store);
     ck_assert (rules_board_guard (s_board).lacks (s_board, GROUP, false));
-    rules_board_guard (s_board).tell (s_board, NET_TELL_OLDER, &copy);
+    rules_board_guard (s_board).tell (s_board, NET_TELL_VERSION, &copy);
     ck_assert_int_eq (s_apply (DTKV_RULES_COPY, &copy, DTKV_ACCESS_NOBODY), DTKV_SUCCESS);
     dt_buffer_deinit (&copy);
 }

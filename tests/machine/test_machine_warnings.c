@@ -10,9 +10,6 @@
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"
 
-#define KEEP_TTL "['a' '' 900 256]"
-#define AT_TIME  "['t' 'at' [['x']] 0 9000000]"
-
 static kv_fixture_t s_kv;
 static machine_warnings_t s_warnings;
 static int64_t s_time_ms; // The node's wall clock shows it.
@@ -54,37 +51,12 @@ static void s_set_up (void)
     machine_warnings_init (&s_warnings, &s_env, 7);
     dtkv_store_tell_level (s_kv.store, 10);
     QUIET (TOPIC_SET, "['t' 1 []]", SUCCESS);
-    QUIET (PUT_TEMP, KEEP_TTL, SUCCESS);
 }
 
 static void s_tear_down (void)
 {
     kv_fixture_deinit (&s_kv);
 }
-
-START_TEST (each_fallback_is_logged_once_with_the_command)
-{
-    QUIET (PUT_TEMP, "['a' '' 900]", SUCCESS_OVERWRITE);
-    QUIET (TIMER_SET, "['t' 'in' [['x']] 100]", SUCCESS);
-    QUIET (TRANSACTION, "[[] [[PUT_TEMP " KEEP_TTL "] [REMOVE ['none']]]]", NOT_FOUND);
-    WARNS (TRANSACTION, "[[] [[PUT_TEMP " KEEP_TTL "]]]", SUCCESS, "keep_ttl");
-    QUIET (PUT_TEMP, KEEP_TTL, SUCCESS_OVERWRITE);
-    WARNS (TIMER_SET, AT_TIME, SUCCESS, "group 7 is below feature level 11, so a timer");
-    ck_assert_ptr_nonnull (strstr (s_line, "dtctl level raise"));
-    QUIET (TIMER_SET, AT_TIME, SUCCESS_OVERWRITE);
-}
-END_TEST
-
-START_TEST (neither_a_replay_nor_a_raised_group_warns)
-{
-    s_kv.context.wall_ms--;
-    QUIET (PUT_TEMP, KEEP_TTL, SUCCESS_OVERWRITE);
-    s_kv.context.wall_ms++;
-    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
-    QUIET (PUT_TEMP, KEEP_TTL, SUCCESS_OVERWRITE);
-    QUIET (TIMER_SET, AT_TIME, SUCCESS);
-}
-END_TEST
 
 START_TEST (dead_letters_without_a_copy_are_logged_when_they_are_lost)
 {
@@ -105,8 +77,6 @@ int main (void)
     Suite *suite = suite_create ("machine_warnings");
     TCase *tests = tcase_create ("machine_warnings");
     tcase_add_checked_fixture (tests, s_set_up, s_tear_down);
-    tcase_add_test (tests, each_fallback_is_logged_once_with_the_command);
-    tcase_add_test (tests, neither_a_replay_nor_a_raised_group_warns);
     tcase_add_test (tests, dead_letters_without_a_copy_are_logged_when_they_are_lost);
     suite_add_tcase (suite, tests);
     return run_suite (suite);

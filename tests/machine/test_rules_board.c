@@ -72,7 +72,7 @@ static bool s_bring (bool first)
     if (!guard.lacks (s_board, 5, first)) {
         return false;
     }
-    ck_assert (guard.renew (s_board, &(net_log_t){5, DT_LEVEL, 1, true, s_apply}));
+    ck_assert (guard.renew (s_board, &(net_log_t){5, 1, true, s_apply}));
     return true;
 }
 

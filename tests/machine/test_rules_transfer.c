@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/dt_level.h"
-#include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/machine/rules_board.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
@@ -86,23 +85,19 @@ static bool s_is_current (const dtkv_access_t *access)
 
 // --- another group -------------------------------------------------------------------------------
 
-// The group's level cannot be raised.
 static bool s_propose (net_log_t *log, uint16_t operation, dt_buffer_t *payload)
 {
-    if (dtkv_request_level (DTKV_ACCESS_LOCAL, operation, payload->data, payload->bytes) >
-        log->level) {
-        return false;
-    }
+    ck_assert_uint_eq (log->group_id, COPY);
+    ck_assert_uint_eq (operation, DTKV_RULES_COPY);
     ck_assert_uint_lt (s_entries_count, 2);
     dt_buffer_clear (&s_entries[s_entries_count]);
     dt_buffer_append (&s_entries[s_entries_count++], payload->data, payload->bytes);
     return true;
 }
 
-static bool s_renew (uint32_t level, uint64_t term)
+static bool s_renew (uint64_t term)
 {
-    return s_guard.renew (s_board,
-                          &(net_log_t){COPY, level, term, s_entries_count == 0, s_propose});
+    return s_guard.renew (s_board, &(net_log_t){COPY, term, s_entries_count == 0, s_propose});
 }
 
 // Returns the bytes of the entries.
@@ -123,7 +118,7 @@ static size_t s_apply (void)
 static void s_bring_all (void)
 {
     while (s_guard.lacks (s_board, COPY, false)) {
-        (void) s_renew (DT_LEVEL, 1);
+        (void) s_renew (1);
         ck_assert_uint_gt (s_apply (), 0);
     }
     ck_assert (s_is_current (dtkv_store_own_access (s_copy.store)));
@@ -131,8 +126,8 @@ static void s_bring_all (void)
 
 START_TEST (a_copy_in_pages_allows_nothing_until_its_last_page)
 {
-    ck_assert (!s_renew (DT_LEVEL, 1));
-    ck_assert (!s_renew (DT_LEVEL, 1)); // The next page waits for this one.
+    ck_assert (!s_renew (1));
+    ck_assert (!s_renew (1)); // The next page waits for this one.
     ck_assert_uint_le (s_apply (), PAGE_BYTES + ONE_CHANGE_BYTES);
     ck_assert (s_guard.lacks (s_board, COPY, true));
 
@@ -164,11 +159,11 @@ START_TEST (a_group_gets_only_what_changed_since_the_last_entry_of_its_log)
 {
     s_bring_all ();
     s_set (7, "admin .");
-    ck_assert (s_renew (DT_LEVEL, 1));
-    ck_assert (s_renew (DT_LEVEL, 1));
-    s_set (7, "operate");               // As in the group's state, but not as in its log.
-    ck_assert (!s_renew (DT_LEVEL, 2)); // Another leader does not know what the log holds.
-    ck_assert (s_renew (DT_LEVEL, 1));
+    ck_assert (s_renew (1));
+    ck_assert (s_renew (1));
+    s_set (7, "operate");     // As in the group's state, but not as in its log.
+    ck_assert (!s_renew (2)); // Another leader does not know what the log holds.
+    ck_assert (s_renew (1));
     ck_assert_uint_le (s_apply (), 2 * (size_t) ONE_CHANGE_BYTES);
     ck_assert (s_is_current (dtkv_store_own_access (s_copy.store)));
 }
@@ -184,44 +179,6 @@ static void s_put_large_roles (int count)
         s_put (path, text);
     }
 }
-
-START_TEST (an_older_group_gets_whole_rules_or_no_writes)
-{
-    for (int roles = 0; roles < 2; roles++) {
-        s_put_large_roles (roles);
-        ck_assert (s_renew (DT_LEVEL_LARGE_RULES - 1, 1));
-        s_apply ();
-        ck_assert (s_is_current (dtkv_store_own_access (s_copy.store)));
-    }
-    ck_assert (s_guard.note_older (s_board, 9));
-    s_put_large_roles (8);
-    ck_assert (!s_renew (DT_LEVEL_LARGE_RULES - 1, 1));
-    ck_assert (!s_guard.note_older (s_board, 9));
-}
-END_TEST
-
-static bool s_outgrows (const char *put)
-{
-    dt_buffer_t body = {0};
-    kv_pack (&body, put);
-    const bool outgrows = s_guard.outgrows (s_board, PROTOCOL_PUT, body.data, body.bytes);
-    dt_buffer_deinit (&body);
-    return outgrows;
-}
-
-START_TEST (only_growth_beyond_the_old_limit_waits_for_an_older_node)
-{
-    ck_assert (!s_outgrows ("['@access.who.new' 'read a']"));
-    s_put_large_roles (1);
-    ck_assert (s_outgrows ("['@access.who.new' 'read a']"));
-    ck_assert (!s_outgrows ("['@access.who.p1' 'read a']"));
-    ck_assert (!s_outgrows ("['other' '@access.who.new']"));
-    ck_assert_uint_eq (s_guard.older (s_board, 1), 0);
-    (void) s_guard.note_older (s_board, 9);
-    ck_assert_uint_eq (s_guard.older (s_board, 1), 9);
-    ck_assert_uint_eq (s_guard.older (s_board, COPY), 0);
-}
-END_TEST
 
 // --- another node --------------------------------------------------------------------------------
 
@@ -333,8 +290,6 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, a_copy_in_pages_allows_nothing_until_its_last_page);
     tcase_add_test (tcase, a_group_gets_only_what_changed_since_the_last_entry_of_its_log);
-    tcase_add_test (tcase, an_older_group_gets_whole_rules_or_no_writes);
-    tcase_add_test (tcase, only_growth_beyond_the_old_limit_waits_for_an_older_node);
     tcase_add_test (tcase,
                     a_new_node_becomes_sure_with_the_last_page_although_the_rules_keep_changing);
     tcase_add_test (tcase, a_node_that_misses_a_change_notices_and_asks);

@@ -76,6 +76,7 @@ foreach (bug no-stickiness restart-forgets-promise lease-without-drift lease-thr
     raft_planted (${bug})
 endforeach ()
 raft_planted (level-not-asked --upgrades)
+raft_planted (level-too-low --upgrades)
 raft_planted (memory-of-others --ends)
 foreach (bug replica-from-receipt replica-no-voter replica-over-term replica-removed-early)
     raft_planted (${bug} --readers)

@@ -311,6 +311,7 @@ void cluster_start (cluster_t *self, cluster_node_t *node)
         .node_id = node->id,
         .directory_id = (node->unmounted ? 2000 : 1000) + node->id,
         .level = node->level,
+        .level_min = cluster_level_min (self, node),
         .is_new = node->fresh,
         .bootstrap = member ? &self->bootstrap : NULL,
         .snapshot_after_entries = dt_random_chance (&self->seeds, 1, 2) ? 40 : 0,

@@ -391,6 +391,8 @@ void cluster_ends_heal (cluster_t *self);
 // raft_cluster_upgrades.c
 // The level of the program that a node is started with; asked: what its disk asks for.
 uint32_t cluster_upgrade (cluster_t *self, const cluster_node_t *node, uint32_t asked);
+// The level below which that program does not serve.
+uint32_t cluster_level_min (const cluster_t *self, const cluster_node_t *node);
 // The level of what a client asks for.
 uint32_t cluster_wanted_level (cluster_t *self);
 // What a node's program does not know must never stand in its log.

@@ -9,8 +9,8 @@
 
 enum {
     OLDER = DT_LEVEL - 1,
-    REPORT_MS = 2 * LEADER_TIMEOUT_MS,    // a new leader waits this long to hear its peers
-    FOUNDERS_MS = 10 * LEADER_TIMEOUT_MS, // and this long for the founders of a new group
+    TOO_OLD = DT_LEVEL_MIN - 1,
+    REPORT_MS = 2 * LEADER_TIMEOUT_MS, // a new leader waits this long to hear its peers
 };
 
 static uint32_t s_level (void)
@@ -51,7 +51,7 @@ START_TEST (level_does_not_rise_past_a_silent_member)
     s_check_refused (DT_ERR_NOT_READY, s_members[_i].id);
     leader_pass (1, s_members[_i].others);
     s_check_refused (DT_ERR_NO_QUORUM, s_members[_i].id);
-    leader_pass ((int64_t) 2 * FOUNDERS_MS, s_members[_i].others);
+    leader_pass ((int64_t) 2 * REPORT_MS, s_members[_i].others);
     s_check_refused (DT_ERR_NO_QUORUM, s_members[_i].id);
     ck_assert_uint_eq (leader_status ().level_of_members, 0);
     leader_ack (s_members[_i].id);
@@ -93,7 +93,7 @@ END_TEST
 START_TEST (node_keys_do_not_raise_the_level_past_a_silent_member)
 {
     leader_elect ((leader_setup_t){.voters = 123, .options.node_key = {{1}}});
-    leader_pass ((int64_t) 2 * FOUNDERS_MS, 2);
+    leader_pass ((int64_t) 2 * REPORT_MS, 2);
     ck_assert_uint_eq (s_level (), DT_LEVEL_FIRST);
 }
 END_TEST
@@ -175,7 +175,7 @@ START_TEST (upgraded_group_keeps_its_level)
 {
     leader_open ((leader_setup_t){.voters = 123});
     leader_propose (0);
-    leader_pass ((int64_t) 2 * FOUNDERS_MS, 23);
+    leader_pass ((int64_t) 2 * REPORT_MS, 23);
     ck_assert_int_eq (leader_prepare (123, 4, (raft_change_t){0}), 0);
     leader_pass (300, 234);
     ck_assert_uint_ne (raft_config_node (leader_config (), 4)->directory_id, 0);
@@ -187,7 +187,7 @@ START_TEST (upgraded_single_node_keeps_its_level_when_it_gets_an_address)
 {
     leader_open ((leader_setup_t){.voters = 1, .undescribed = true});
     ck_assert_int_eq (leader_prepare (1, _i ? 2 : 0, (raft_change_t){0}), 0);
-    leader_pass ((int64_t) 2 * FOUNDERS_MS, 2);
+    leader_pass ((int64_t) 2 * REPORT_MS, 2);
     ck_assert_uint_ne (raft_config_node (leader_config (), 1)->directory_id, 0);
     ck_assert_uint_eq (s_level (), DT_LEVEL_FIRST);
 }
@@ -216,12 +216,12 @@ START_TEST (new_group_begins_at_the_level_of_its_oldest_founder)
     const uint32_t oldest = (uint32_t[]){DT_LEVEL, OLDER, DT_LEVEL_FIRST}[_i];
     leader_elect ((leader_setup_t){.voters = 123, .observers = 4, .founding = true});
     leader.levels[4] = oldest;
-    leader_pass (FOUNDERS_MS, 23);
+    leader_pass (REPORT_MS, 23);
     ck_assert_uint_eq (s_level (), DT_LEVEL_FIRST);
     leader_ack (4);
     ck_assert_uint_eq (s_level (), oldest);
     leader.levels[4] = DT_LEVEL; // from now on it is an upgrade
-    leader_pass (FOUNDERS_MS, 234);
+    leader_pass (REPORT_MS, 234);
     ck_assert_uint_eq (s_level (), oldest);
 }
 END_TEST
@@ -235,7 +235,7 @@ END_TEST
 
 START_TEST (new_group_does_not_begin_above_the_other_groups_of_its_node)
 {
-    const uint32_t beside = (uint32_t[]){DT_LEVEL_FIRST, DT_LEVEL_TOPICS, DT_LEVEL}[_i / 2];
+    const uint32_t beside = (uint32_t[]){DT_LEVEL_FIRST, DT_LEVEL_MIN, DT_LEVEL}[_i / 2];
     const raft_core_options_t options = {.node_level = beside};
     if (_i % 2) {
         leader_open ((leader_setup_t){.voters = 123, .founding = true, .options = options});
@@ -243,14 +243,14 @@ START_TEST (new_group_does_not_begin_above_the_other_groups_of_its_node)
         one_core_new (options);
         one_core_lead ();
     }
-    ck_assert_uint_eq (s_level (), beside == DT_LEVEL ? DT_LEVEL : DT_LEVEL_TOPICS);
+    ck_assert_uint_eq (s_level (), beside == DT_LEVEL ? DT_LEVEL : DT_LEVEL_MIN);
 }
 END_TEST
 
 START_TEST (founder_that_is_down_from_the_start_is_left_out)
 {
     leader_elect ((leader_setup_t){.voters = 123, .founding = true});
-    leader_pass (FOUNDERS_MS + 1, 2);
+    leader_pass (REPORT_MS + 1, 2);
     ck_assert_uint_eq (s_level (), DT_LEVEL);
 }
 END_TEST
@@ -261,7 +261,7 @@ START_TEST (new_group_stays_awake_until_it_has_recorded_its_founders)
     group_settings_give (&setup.options.presets, GROUP_SETTING_SLEEP_AFTER, LEADER_TIMEOUT_MS);
     leader_elect (setup);
     leader_step ((raft_event_t){.kind = RAFT_EVENT_PEER_LOST, .peer_lost.node = 3});
-    for (int ms = 0; ms < 2 * FOUNDERS_MS && !leader_status ().asleep; ms += LEADER_HEARTBEAT_MS) {
+    for (int ms = 0; ms < 10 * REPORT_MS && !leader_status ().asleep; ms += LEADER_HEARTBEAT_MS) {
         leader_pass (LEADER_HEARTBEAT_MS, 0);
         leader_reply (2, (raft_append_reply_t){.asleep = true, .applied = leader_status ().last});
     }
@@ -270,13 +270,47 @@ START_TEST (new_group_stays_awake_until_it_has_recorded_its_founders)
 }
 END_TEST
 
-START_TEST (request_does_not_wait_long_for_a_founder_that_is_down)
+START_TEST (new_group_takes_no_write_before_it_has_its_level)
 {
-    leader_elect ((leader_setup_t){.voters = 123, .founding = true});
+    leader_elect (
+        (leader_setup_t){.voters = 123, .founding = true, .options.level_min = DT_LEVEL_MIN});
     leader_pass (REPORT_MS - 1, 2);
-    s_check_refused (DT_ERR_NOT_READY, 3);
-    leader_pass (1, 2);
-    ck_assert_int_eq (leader_propose (DT_LEVEL), 0);
+    ck_assert_int_eq (leader_propose (0), DT_ERR_NOT_READY);
+    leader_pass (2, 2);
+    ck_assert_uint_eq (s_level (), DT_LEVEL);
+    ck_assert_int_eq (leader_propose (0), 0);
+}
+END_TEST
+
+START_TEST (old_group_rises_to_the_minimum_on_a_quorum)
+{
+    leader_elect (
+        (leader_setup_t){.voters = 123, .observers = 4, .options.level_min = DT_LEVEL_MIN});
+    leader.levels[3] = TOO_OLD;
+    leader_ack (_i ? 34 : 4);
+    ck_assert_uint_eq (s_level (), DT_LEVEL_FIRST);
+    ck_assert_int_eq (leader_propose (0), DT_ERR_NOT_READY);
+    leader_ack (2);
+    ck_assert_uint_eq (s_level (), DT_LEVEL_MIN);
+    ck_assert_int_eq (leader_propose (0), 0);
+    leader_pass ((int64_t) 2 * REPORT_MS, 24);
+    ck_assert_uint_eq (s_level (), DT_LEVEL_MIN); // The way back to the last release stays.
+}
+END_TEST
+
+START_TEST (old_majority_keeps_the_group_from_serving_and_is_named)
+{
+    leader_elect ((leader_setup_t){.voters = 123, .options.level_min = DT_LEVEL_MIN});
+    leader.levels[3] = TOO_OLD;
+    leader_pass (REPORT_MS, 3);
+    raft_node_id_t node = 0;
+    ck_assert_int_eq (raft_core_judge_level (core, DT_LEVEL_MIN, &node), DT_ERR_UNKNOWN_OPERATION);
+    ck_assert_uint_eq (node, 3);
+    ck_assert_int_eq (leader_propose (0), DT_ERR_NOT_READY);
+    ck_assert_uint_eq (s_level (), DT_LEVEL_FIRST);
+    leader.levels[3] = DT_LEVEL;
+    leader_ack (3);
+    ck_assert_uint_eq (s_level (), DT_LEVEL_MIN);
 }
 END_TEST
 
@@ -286,7 +320,7 @@ START_TEST (older_founder_counts_although_another_one_is_down)
     leader.levels[3] = OLDER;
     leader_pass (REPORT_MS, 3);
     s_check_refused (DT_ERR_UNKNOWN_OPERATION, 3);
-    leader_pass (FOUNDERS_MS, 3);
+    leader_pass (REPORT_MS, 3);
     ck_assert_uint_eq (s_level (), OLDER);
 }
 END_TEST
@@ -316,7 +350,9 @@ int main (void)
     tcase_add_loop_test (tests, new_group_does_not_begin_above_the_other_groups_of_its_node, 0, 6);
     tcase_add_test (tests, founder_that_is_down_from_the_start_is_left_out);
     tcase_add_test (tests, new_group_stays_awake_until_it_has_recorded_its_founders);
-    tcase_add_test (tests, request_does_not_wait_long_for_a_founder_that_is_down);
+    tcase_add_test (tests, new_group_takes_no_write_before_it_has_its_level);
+    tcase_add_loop_test (tests, old_group_rises_to_the_minimum_on_a_quorum, 0, 2);
+    tcase_add_test (tests, old_majority_keeps_the_group_from_serving_and_is_named);
     tcase_add_test (tests, older_founder_counts_although_another_one_is_down);
     suite_add_tcase (suite, tests);
     return run_suite (suite);

@@ -264,33 +264,12 @@ START_TEST (plan_for_observers_changes_no_vote)
 }
 END_TEST
 
-enum { OLD_LEADER, OLD_MEMBER, OLD_PREDECESSOR, SILENT_MEMBER, OBSTACLES };
-
-// Node 3 is to be replaced in a group at the first level.
-static void s_open_with_obstacle (int obstacle, leader_nodes_t voters, leader_nodes_t observers)
+START_TEST (succession_does_not_raise_a_level_that_is_too_low)
 {
-    const uint32_t old = DT_LEVEL_SUCCESSORS - 1;
-    leader_elect ((leader_setup_t){.voters = voters,
-                                   .observers = observers,
-                                   .options.level = obstacle == OLD_LEADER ? old : DT_LEVEL});
-    leader.levels[2] = obstacle == OLD_MEMBER ? old : DT_LEVEL;
-    leader.levels[3] = obstacle == OLD_PREDECESSOR ? old : DT_LEVEL;
-    leader_pass (3000, obstacle == SILENT_MEMBER ? 35 : 235);
-}
-
-START_TEST (succession_does_not_raise_the_level_past_a_member)
-{
-    s_open_with_obstacle (_i, 1235, 0);
-    ck_assert_int_eq (leader_prepare (1245, 0, s_patient), DT_ERR_NOT_CAUGHT_UP);
-    ck_assert_uint_eq (leader_status ().level, DT_LEVEL_FIRST);
-}
-END_TEST
-
-START_TEST (succession_of_an_observer_does_not_raise_the_level_past_a_member)
-{
-    s_open_with_obstacle (_i, 125, 3);
-    ck_assert_int_eq (leader_prepare (125, 34, (raft_change_t){.successor = 4, .succeeds = 3}), 0);
-    ck_assert_uint_eq (s_succeeds (4), 0);
+    leader_elect ((leader_setup_t){.voters = 123, .options.level_min = DT_LEVEL_MIN});
+    leader.levels[2] = leader.levels[3] = DT_LEVEL_FIRST;
+    leader_pass (3000, 23);
+    ck_assert_int_eq (leader_prepare (124, 0, s_patient), DT_ERR_NOT_CAUGHT_UP);
     ck_assert_uint_eq (leader_status ().level, DT_LEVEL_FIRST);
 }
 END_TEST
@@ -394,9 +373,7 @@ int main (void)
     tcase_add_test (tests, successor_of_a_removed_voter_still_becomes_a_voter);
     tcase_add_loop_test (tests, change_that_is_more_than_one_succession_is_refused, 0, TOO_MUCH);
     tcase_add_loop_test (tests, plan_for_observers_changes_no_vote, 0, BAD_PLANS);
-    tcase_add_loop_test (tests, succession_does_not_raise_the_level_past_a_member, 0, OBSTACLES);
-    tcase_add_loop_test (tests, succession_of_an_observer_does_not_raise_the_level_past_a_member, 0,
-                         OBSTACLES);
+    tcase_add_test (tests, succession_does_not_raise_a_level_that_is_too_low);
     tcase_add_test (tests, silent_member_does_not_hinder_a_succession_once_the_level_is_in_force);
     tcase_add_test (tests, observer_that_has_caught_up_needs_no_succession);
     tcase_add_test (tests, successor_of_a_voter_is_not_given_another_place);

@@ -26,7 +26,6 @@ typedef enum {
 
 typedef struct {
     uint64_t judged;                  // Requests in the histories.
-    uint64_t refused;                 // With SPANS_GROUPS, by a home below feature level 11.
     uint64_t guarded, jobs;           // Guarded writes and acknowledgements that have succeeded.
     uint64_t ended;                   // Transactions in doubt that the operator has committed.
     uint64_t steps[DTKV_CROSS_KINDS]; // That groups have applied.

@@ -20,11 +20,10 @@ static void s_retry_within (sim_cross_t *self, sim_cross_client_t *client, int64
         sim_cluster_now_ns (self->cluster) + 1 + (int64_t) sim_cross_below (self, (uint64_t) ns);
 }
 
-static void s_turn_to (sim_cross_t *self, sim_cross_client_t *client, uint32_t group)
+static void s_turn_to (sim_cross_client_t *client, uint32_t group)
 {
     client->sent.group = group;
     client->sent.session_id = client->sent.session_seq = client->sent.session_ack = 0;
-    client->may_span = self->can_span[group];
 }
 
 static uint32_t s_route (const sim_cross_client_t *client, const sim_cross_request_t *request)
@@ -50,7 +49,7 @@ void sim_cross_call (sim_cross_t *self, sim_cross_client_t *client,
                              .client_id = FIRST_CLIENT_ID + (uint64_t) (client - self->clients),
                              .timeout_ms = REQUEST_MS,
                              .body = {client->body.data, client->body.bytes}};
-    s_turn_to (self, client, request->group ? request->group : s_route (client, request));
+    s_turn_to (client, request->group ? request->group : s_route (client, request));
     client->began_ns = client->next_ns = self->cluster->director_ns =
         sim_cluster_now_ns (self->cluster);
 }
@@ -111,7 +110,7 @@ static bool s_follow (sim_cross_t *self, sim_cross_client_t *client, const proto
             client->routes[place] = moved.group;
         }
     }
-    s_turn_to (self, client, moved.group ? moved.group : FIRST_GROUP);
+    s_turn_to (client, moved.group ? moved.group : FIRST_GROUP);
     s_retry_within (self, client, MS (moved.group ? 10 : RETRY_WITHIN_MS));
     return true;
 }
@@ -125,9 +124,7 @@ static bool s_take (sim_cross_t *self, sim_cross_client_t *client, const protoco
     if (reply->code == DTKV_MOVED) {
         return s_follow (self, client, reply);
     }
-    const bool is_refused = reply->code == DTKV_SPANS_GROUPS;
-    const bool is_right = is_refused ? !client->may_span : sim_cross_learn (self, client, reply);
-    self->options.totals->refused += is_refused;
+    const bool is_right = reply->code != DTKV_SPANS_GROUPS && sim_cross_learn (self, client, reply);
     client->request.operation = 0;
     client->answers++;
     s_retry_within (self, client, self->mood == SIM_CROSS_BUSY ? self->pause_ns : MS (2));

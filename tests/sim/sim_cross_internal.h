@@ -61,7 +61,6 @@ typedef struct {
     sim_cross_request_t request;
     protocol_request_t sent; // The latest attempt.
     dt_buffer_t body;
-    bool may_span; // The group had feature level 11 before the first attempt there.
     uint32_t code; // Of the latest reply.
     int64_t began_ns;
     int64_t next_ns; // Of the next attempt or request.
@@ -103,9 +102,7 @@ struct sim_cross {
     uint64_t jobs[SIM_CROSS_PLACES];                    // That clients have acknowledged,
     uint64_t counted_jobs[SIM_CROSS_PLACES];            // and that the queue has counted.
 
-    bool can_span[SIM_CLUSTER_GROUPS_MAX + 1];       // The group has feature level 11,
-    bool is_just_raised[SIM_CLUSTER_GROUPS_MAX + 1]; // and has applied no request since.
-    sim_cross_known_t known[SIM_CROSS_RECENT];       // By the remainder of the id.
+    sim_cross_known_t known[SIM_CROSS_RECENT]; // By the remainder of the id.
     bool wants_crash[DTKV_CROSS_KINDS][SIM_CROSS_VICTIMS];
     bool is_source[SIM_CLUSTER_GROUPS_MAX + 1]; // A subtree is being copied out of the group.
     uint32_t crashes_in_moves; // So many more are wanted while a source awaits a commit.

@@ -147,10 +147,6 @@ void sim_cross_see_entry (sim_cross_t *self, uint32_t group, const dtkv_store_t 
 {
     self->is_source[group] =
         dtkv_departure_is_copying (&dtkv_store_tree (store)->migration->departure);
-    if (!self->can_span[group]) {
-        self->can_span[group] = self->is_just_raised[group] =
-            dtkv_store_mover ((dtkv_store_t *) store)->agreed->has_level_11;
-    }
     if (entry->type != DT_ENTRY_COMMAND) {
         return;
     }
@@ -165,13 +161,8 @@ void sim_cross_see_entry (sim_cross_t *self, uint32_t group, const dtkv_store_t 
     dtkv_cross_step_t step;
     if (entry->operation == DTKV_CROSS &&
         dtkv_cross_step_read (&step, (msgpack_slice_t){entry->payload, entry->payload_bytes})) {
-        if (self->is_just_raised[group] && step.home == group) {
-            sim_fail (self, "a request that spans groups has raised the level of its home %u",
-                      group);
-        }
         s_see_step (self, group, &dtkv_store_tree (store)->cross->holds, &step);
     }
-    self->is_just_raised[group] = false;
 }
 
 // --- totals ----------------------------------------------------------------------------------------
@@ -179,8 +170,8 @@ void sim_cross_see_entry (sim_cross_t *self, uint32_t group, const dtkv_store_t 
 void sim_cross_print (const sim_cross_totals_t *totals)
 {
     printf ("across groups: requests judged %" PRIu64 ", guarded %" PRIu64 ", jobs %" PRIu64
-            ", refused below level 11: %" PRIu64 ", committed by the operator %" PRIu64 "\n",
-            totals->judged, totals->guarded, totals->jobs, totals->refused, totals->ended);
+            ", committed by the operator %" PRIu64 "\n",
+            totals->judged, totals->guarded, totals->jobs, totals->ended);
     printf ("steps (crashes of the coordinator, the home's leader, another leader):");
     for (size_t kind = 1; kind < DTKV_CROSS_KINDS; kind++) {
         const uint64_t *crashes = totals->crashes[kind];

@@ -5,7 +5,7 @@
 
 #include "tests/sim/sim_cross_internal.h"
 
-enum { LEASE_MS = 400, MODE_OF_LEVEL_11 = 4 };
+enum { LEASE_MS = 400 };
 
 // --- making requests up ----------------------------------------------------------------------------
 
@@ -126,10 +126,6 @@ sim_cross_request_t sim_cross_draw (sim_cross_t *self, sim_cross_client_t *clien
     }
     sim_cross_item_t item = s_draw_item (self, SIM_CROSS_LOCK, false);
     const uint64_t choice = sim_cross_below (self, 12);
-    if (!self->can_span[1] && sim_cross_below (self, 100) == 0) { // This raises its group's level.
-        return sim_cross_plain ((sim_cross_item_t){
-            .operation = PROTOCOL_QUEUE_SET, .slot = SIM_CROSS_QUEUE, .value = MODE_OF_LEVEL_11});
-    }
     if (choice < 2) {
         item.operation = choice ? PROTOCOL_LOCK : PROTOCOL_TAKE;
         item.slot = choice ? SIM_CROSS_LOCK : SIM_CROSS_QUEUE;

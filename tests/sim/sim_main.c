@@ -261,7 +261,7 @@ static bool s_take_option (s_session_t *self, int letter, const char *value)
     case 't':
         return s_read_number (value, 0, &self->seconds);
     case 'l':
-        return s_read_number (value, DT_LEVEL_FIRST, &self->level);
+        return s_read_number (value, DT_LEVEL_MIN, &self->level);
     case 'o':
         self->only = value;
         self->once = true;

@@ -222,7 +222,7 @@ static void s_set_up (sim_moves_t *self)
     }
     sim_moves_client_t *client = &self->clients[0];
     for (sim_moves_tree_t *tree = self->trees; tree < self->trees + SIM_MOVES_TREES; tree++) {
-        if (self->cluster->seed % 3 == 0 && sim_level () >= DT_LEVEL_IMPORTED_VERSIONS) {
+        if (self->cluster->seed % 3 == 0) {
             // Nothing is nested in the last subtree. Versions of large values could fill the memory.
             const bool is_last = tree == &self->trees[SIM_MOVES_TREES - 1];
             sim_moves_keep_versions (self, client, tree,
@@ -378,7 +378,7 @@ static void s_init_cluster (sim_moves_t *self, dt_random_t *swarm)
     options->store.history_bytes_max = dt_random_between (swarm, 200000, 2000000);
     options->snapshot_after_bytes *= self->large_bytes == LARGE_BYTES ? 2 : 1;
     options->segment_bytes *= dt_random_chance (swarm, 1, 3) ? 8 : 1;
-    options->founding_level = cluster->seed % 6 == 5 ? DT_LEVEL_TOPICS : 0; // As after an upgrade.
+    options->founding_level = cluster->seed % 6 == 5 ? DT_LEVEL_MIN : 0; // As after an upgrade.
     if (sim_level () < DT_LEVEL) {
         options->founding_level = sim_level ();
     }

@@ -167,7 +167,6 @@ typedef struct {
     uint64_t seen[SIM_CLUSTER_NODES_MAX + 1]; // What each node had applied at the last look.
     sim_ledger_t ledger;
     sim_moves_t *moves;
-    bool was_old_target; // Of a move below feature level 11.
 } sim_moves_group_t;
 
 // A move that the operator has asked for. Its token is its place in the list, counted from 1.

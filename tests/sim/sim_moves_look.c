@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_level.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "tests/sim/sim_moves_merged.h"
 
@@ -109,19 +108,6 @@ static const sim_moves_tree_t *s_find_tree (const sim_moves_t *self, msgpack_sli
     return tree;
 }
 
-// A new group stays below level 11 if one of its founders was silent when it was first written to.
-static bool s_has_level_11 (const sim_cluster_t *cluster, uint32_t group)
-{
-    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
-        sim_node_t *node = cluster->nodes[i].node;
-        const raft_core_t *core = node ? sim_node_core (node, group) : NULL;
-        if (core && raft_core_founded_level (core) >= DT_LEVEL_CORRECTIONS) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void s_look_at_move (sim_moves_t *self, uint32_t id, const dtkv_store_t *store)
 {
     static const char *const phases[] = {"none", "copying", "frozen",   "switched",
@@ -131,7 +117,6 @@ static void s_look_at_move (sim_moves_t *self, uint32_t id, const dtkv_store_t *
     const protocol_departure_t *departure = &status.departure;
     if (group->is_target != (status.arrival.source != 0)) {
         group->is_target = !group->is_target;
-        group->was_old_target |= !s_has_level_11 (self->cluster, id);
         sim_moves_tempt (self, id);
     }
     if (departure->token == group->token && departure->phase == group->phase) {
@@ -348,9 +333,7 @@ bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
         if (dtkv_store_tree (store)->temporaries.count != 0) {
             return sim_lacks (why, "group %u keeps a key whose session or TTL has ended", id);
         }
-        // A move below feature level 11 leaves it for good.
-        if (self->cluster->options.founding_level == 0 && !self->groups[id].was_old_target &&
-            s_keeps_empty_parent (store)) {
+        if (s_keeps_empty_parent (store)) {
             return sim_lacks (why, "group %u keeps a directory that a move has made", id);
         }
         if (dtkv_store_sessions (store) != 0) {

@@ -380,7 +380,7 @@ static void s_start_node (sim_node_t *self)
         .contacts = self->options.contacts,
         .service = self->options.service,
         .data_name = "sim",
-        .level = dtkv_request_level,
+        .level = dtkv_operation_level,
         .new_machine = s_new_machine,
         .machine_argument = self,
         .talk = s_talk (self),

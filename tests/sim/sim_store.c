@@ -165,9 +165,9 @@ static int s_read (run_t *self, const sim_request_t *request)
 }
 
 // A node would not propose such a write.
-static bool s_needs_higher_level (uint64_t who, const protocol_request_t *sent)
+static bool s_needs_higher_level (const protocol_request_t *sent)
 {
-    return dtkv_request_level (who, (uint16_t) sent->operation, sent->body.data, sent->body.bytes) >
+    return dtkv_operation_level ((uint16_t) sent->operation, sent->body.data, sent->body.bytes) >
            sim_level ();
 }
 
@@ -180,7 +180,7 @@ static protocol_reply_t s_answer (run_t *self, const sim_request_t *request)
     dt_buffer_clear (&self->reply);
     int code = self->steady->ops->check (self->steady, sent.operation, sent.body.data,
                                          sent.body.bytes, &writes, &why);
-    if (code == 0 && writes && s_needs_higher_level (who, &sent)) {
+    if (code == 0 && writes && s_needs_higher_level (&sent)) {
         code = DTKV_DENIED;
     } else if (code == 0 && writes) {
         code = s_apply (self, (dt_entry_t){.type = DT_ENTRY_COMMAND,

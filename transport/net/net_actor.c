@@ -275,12 +275,6 @@ static inline void s_pass_on (net_t *self, net_served_t *group, uint16_t kind, n
         s_add_weighed (self, group, client, request, frame, is_charged);
     } else if (__builtin_expect (is_charged, 0) && kind == NET_READ) {
         s_add_charged_read (self, group, client, request);
-    } else if (__builtin_expect (request->operation == PROTOCOL_SNAPSHOT_READ ||
-                                     request->operation == PROTOCOL_GROUP_LIST,
-                                 0)) {
-        net_client_t reader = *client;
-        reader.predates_topics = net_old_clients_have (&self->old_clients, request, self->strict);
-        s_add (self, group, kind, &reader, request, NULL);
     } else { // A request that waits for an index must not keep its whole frame in memory.
         s_add (self, group, kind, client, request, request->min_index ? NULL : frame);
     }
@@ -380,7 +374,6 @@ static void s_on_frame (net_t *self, transport_message_t *message)
     net_client_t client;
     client.delimiter = message->delimiter;
     client.who = message->who;
-    client.predates_topics = false;
     client.presence = (transport_presence_t){0};
     client_accounts_t *accounts = self->common->pools.accounts;
     self->account = accounts ? client_accounts_find (accounts, client.who) : NULL;
@@ -725,7 +718,6 @@ void net_destroy (net_t **self_p)
     net_free_groups (self);
     dt_buffer_deinit (&self->why);
     dt_buffer_deinit (&self->labelled_body);
-    net_old_clients_deinit (&self->old_clients);
     self->options.port->close (&self->options.port);
     free (self);
 }

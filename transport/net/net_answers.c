@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "transport/net/net_internal.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_code.h"
@@ -126,7 +127,11 @@ static void s_hello (net_t *self, const net_client_t *client, const protocol_req
                     "this node supports only protocol version 1");
         return;
     }
-    net_old_clients_greet (&self->old_clients, request, self->strict);
+    // Only dtctl and the C library before 0.3.0 greet like this. They would save incomplete backups.
+    if (!self->strict && request->id == UINT64_MAX && request->client_id != 0) {
+        net_refuse (self, client, request->id, DT_ERR_PROTOCOL_VERSION, "this client " DT_TOO_OLD);
+        return;
+    }
     dt_log_debug (self->env, "net", "hello from a client named '%.*s'",
                   (int) (hello.client_name.bytes < 100 ? hello.client_name.bytes : 100),
                   hello.client_name.data ? (const char *) hello.client_name.data : "");

@@ -82,7 +82,6 @@ static uint32_t s_client_of (net_batch_t *self, const net_client_t *client)
     requests->clients[count].terms = client->terms;
     requests->clients[count].owner = client->owner;
     requests->clients[count].presence = client->presence;
-    requests->clients[count].predates_topics = client->predates_topics;
     transport_route_copy (&requests->clients[count].route, &client->route);
     requests->clients_count++;
     return count;

@@ -28,7 +28,6 @@ typedef struct {
 // The log of a group that this node leads.
 typedef struct net_log {
     uint32_t group_id;
-    uint32_t level;  // The group's feature level.
     uint64_t term;   // In which this node leads.
     bool is_settled; // The state has all entries of earlier terms, and all that the guard proposed.
     // Append an entry, which takes the payload's memory. False: the log does not take it now.
@@ -39,7 +38,6 @@ typedef struct net_log {
 typedef enum {
     NET_TELL_NEWS,    // All linked nodes: what has changed since the last such call.
     NET_TELL_VERSION, // One node, which asks for what it lacks.
-    NET_TELL_OLDER,   // A node before feature level 11, which reads only whole rules.
     NET_TELL_CATALOG, // The cluster's catalog: the whole rules if it can hold them.
 } net_telling_t;
 
@@ -67,12 +65,6 @@ typedef struct {
     bool (*renew) (void *argument, net_log_t *log);
     // A number that rises whenever a permission, a client key or a principal may have been lost.
     uint64_t (*losses) (void *argument);
-    // A node before feature level 11 is running; 0: none is. Returns false if it cannot get the rules.
-    bool (*note_older) (void *argument, uint32_t node_id);
-    // That node, if the rules are made in this group; else 0.
-    uint32_t (*older) (void *argument, uint32_t group_id);
-    // Whether a write there would make the rules larger than such a node allows.
-    bool (*outgrows) (void *argument, uint16_t operation, const uint8_t *body, size_t bytes);
 
     net_rules_t (*knowledge) (void *argument);
     // Whether clients must wait because there are no rules. NULL if the node serves without any.

@@ -10,7 +10,6 @@
 #include "transport/net/net_batch.h"
 #include "transport/net/net_calls.h"
 #include "transport/net/net_crowd.h"
-#include "transport/net/net_old_clients.h"
 #include "transport/net/net_windows.h"
 
 enum { NET_KINDS = 3 }; // NET_WRITE, NET_READ, NET_ADMIN
@@ -71,9 +70,8 @@ struct net {
     net_served_t *hidden;    // Owned: the list of hidden groups, which are not in `groups`.
     actor_t *calls;          // Gets the replies to node calls; NULL before the first call.
     const net_call_t *call;  // The node call that is being looked at, or NULL.
-    net_old_clients_t old_clients;
-    net_windows_t windows;       // The work that each owner has in the groups' logs.
-    net_served_t handlers;       // It only counts the calls of net_rpc.h.
+    net_windows_t windows;   // The work that each owner has in the groups' logs.
+    net_served_t handlers;   // It only counts the calls of net_rpc.h.
     protocol_request_t labelled; // The last request that had a label (protocol_label.h),
     dt_buffer_t labelled_body;   // and its body.
 };

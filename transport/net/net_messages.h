@@ -55,7 +55,6 @@ typedef struct {
     transport_presence_t presence; // Set for NET_CLASS_WAIT.
     uint64_t who;            // what its connection proved (transport_message_t); 0: nothing
     bool delimiter;          // it sent an empty frame first and gets one back
-    bool predates_topics;    // See net_old_clients.h. It is set for snapshot_read and group_list.
 } net_client_t;
 
 // The owner of a client's requests, for limits and fair shares: its principal. Without access rules,

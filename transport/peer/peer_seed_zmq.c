@@ -59,7 +59,6 @@ static void s_on_frame (s_attempt_t *self, const uint8_t *data, size_t bytes)
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, data, bytes);
     if (peer_refusal_read (data, bytes, &refusal) == 0 && refusal.code == PEER_REFUSAL_CLUSTER) {
-        self->answer->cluster_id = refusal.expected;
         self->outcome = PEER_SEED_TOO_OLD;
     } else if (protocol_reply_next (&cursor, &reply) == 1) {
         self->outcome = PEER_SEED_CLIENT_PORT;

@@ -25,7 +25,7 @@ typedef enum {
     PEER_SEED_NO_HANDSHAKE, // The other side has another key, or none, or speaks another protocol.
     PEER_SEED_SILENT,       // It accepted the connection, but sent nothing useful.
     PEER_SEED_CLIENT_PORT,  // It is a node's endpoint for clients.
-    PEER_SEED_TOO_OLD,      // It is a node older than 0.3.0. The cluster id is set.
+    PEER_SEED_TOO_OLD,      // It does not know the question.
     PEER_SEED_ANSWERED,     // All fields of the answer are set.
 } peer_seed_outcome_t;
 

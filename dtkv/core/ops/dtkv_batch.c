@@ -157,6 +157,6 @@ int dtkv_batch_remove (dtkv_context_t *self, const dtkv_request_t *request)
 }
 
 DTKV_WRITE (batch_put, 1, s_decode_put,
-            .traits = DTKV_MAKES_PARENTS | DTKV_SETS_QUOTAS | DTKV_EDITS_RULES);
+            .traits = DTKV_MAKES_PARENTS | DTKV_EDITS_RULES);
 DTKV_WRITE (batch_remove, 1, dtkv_decode_batch,
             .traits = DTKV_RECURSES | DTKV_EDITS_RULES | DTKV_UPROOTS);

@@ -63,5 +63,5 @@ int dtkv_compare_and_set (dtkv_context_t *self, const dtkv_request_t *request)
 }
 
 DTKV_WRITE (compare_and_set, 4, s_decode,
-            .traits = DTKV_MAKES_PARENTS | DTKV_SETS_QUOTAS | DTKV_EDITS_RULES | DTKV_RETURNS_KEY |
+            .traits = DTKV_MAKES_PARENTS | DTKV_EDITS_RULES | DTKV_RETURNS_KEY |
                       DTKV_UPROOTS);

@@ -22,7 +22,6 @@ enum {
     DTKV_PUBLISHES = 1 << 3,     // It may append messages to a topic.
     DTKV_BYPASSES_TREE = 1 << 4, // Its body goes neither into the tree nor into the history.
     DTKV_READS_TOPIC = 1 << 5,   // What it returns can change without an event in the history.
-    DTKV_SETS_QUOTAS = 1 << 6,   // Below `@quota`, it needs the feature level of quotas.
     // FROZEN. The permission `publish` is enough instead of `write`, or `create` instead of `admin`:
     DTKV_FOR_PUBLISHERS = 1 << 20,
     DTKV_FOR_CREATORS = 1 << 21,

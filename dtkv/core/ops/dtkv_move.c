@@ -147,5 +147,5 @@ static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size
     size->written_bytes = DTKV_VALUE_BYTES_CEILING;
 }
 
-DTKV_WRITE (move, 2, s_decode, .traits = DTKV_OPEN_ENDED | DTKV_SETS_QUOTAS | DTKV_UPROOTS,
+DTKV_WRITE (move, 2, s_decode, .traits = DTKV_OPEN_ENDED | DTKV_UPROOTS,
             .estimate = s_estimate, .size_reply = s_size_reply);

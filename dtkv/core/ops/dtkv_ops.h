@@ -48,7 +48,6 @@ typedef struct {
                                      // is attached in place of what was there
     bool is_reply_full; // The current operation has hit body_bytes_max.
     uint32_t unnamed_timers; // How many names the request has made up for timers.
-    uint32_t fallbacks;      // The request's DTKV_FALLBACK_* bits (dtkv_level.h).
     dtkv_part_t *part;       // NULL unless it is a part of a transaction across groups.
     const dt_buffer_t *tested; // During an operation of a transaction (dtkv_tested.h); or NULL.
 } dtkv_context_t;

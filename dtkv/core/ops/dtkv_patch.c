@@ -46,15 +46,6 @@ static bool s_is_at_number (msgpack_cursor_t cursor)
     return cursor.rc == 0;
 }
 
-bool dtkv_patch_has_digest (msgpack_slice_t body)
-{
-    msgpack_cursor_t cursor = dtkv_cursor_of (body.data, body.bytes);
-    (void) msgpack_cursor_array (&cursor);
-    msgpack_cursor_skip (&cursor, DTKV_INNER_DEPTH);
-    (void) s_read_message (&cursor);
-    return s_is_at_number (cursor);
-}
-
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;

@@ -16,9 +16,6 @@ typedef struct {
 // Read the next item of a decoded patch, and replace `path` with the item's whole path.
 dtkv_patch_item_t dtkv_patch_next (dtkv_request_t *request, dt_buffer_t *path);
 
-// Whether the precondition in a body is a digest. This does not read the items, and accepts any bytes.
-bool dtkv_patch_has_digest (msgpack_slice_t body);
-
 // The message of a log entry that is a patch or a group's part of one, with or without guards. It points
 // into the body, and has no bytes for any other entry. This does not read the items either.
 msgpack_slice_t dtkv_patch_message (uint16_t operation, const void *body, size_t bytes);

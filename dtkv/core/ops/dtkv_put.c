@@ -265,6 +265,6 @@ int dtkv_mkdir (dtkv_context_t *self, const dtkv_request_t *request)
 }
 
 DTKV_WRITE (put, 2, s_decode_put,
-            .traits = DTKV_MAKES_PARENTS | DTKV_SETS_QUOTAS | DTKV_EDITS_RULES | DTKV_RETURNS_KEY);
+            .traits = DTKV_MAKES_PARENTS | DTKV_EDITS_RULES | DTKV_RETURNS_KEY);
 DTKV_WRITE (mkdir, 1, dtkv_decode_flags, .traits = DTKV_MAKES_PARENTS | DTKV_EDITS_RULES,
             .harmless_code = DTKV_DIR_EXISTS);

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
@@ -259,13 +258,6 @@ static bool s_read (dtkv_rules_t *copy, const dtkv_limits_t *limits, const void 
 bool dtkv_rules_read (dtkv_rules_t *self, const void *data, size_t bytes)
 {
     return s_read (self, &DTKV_LIMITS_WIDEST, data, bytes) && (self->index != 0 || !self->in_force);
-}
-
-uint32_t dtkv_rules_level (const uint8_t *data, size_t bytes)
-{
-    msgpack_cursor_t cursor = dtkv_cursor_of (data, bytes);
-    return msgpack_cursor_array (&cursor) == CHANGES_ELEMENTS ? DT_LEVEL_LARGE_RULES
-                                                              : DT_LEVEL_ACCESS;
 }
 
 // --- into an index -------------------------------------------------------------------------------

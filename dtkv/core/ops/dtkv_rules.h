@@ -67,9 +67,6 @@ typedef struct {
 // False: the bytes are neither whole rules nor changes.
 bool dtkv_rules_read (dtkv_rules_t *self, const void *data, size_t bytes);
 
-// The feature level of an entry with this payload.
-uint32_t dtkv_rules_level (const uint8_t *data, size_t bytes);
-
 // Change an index that belongs to no tree. Returns whether it now has exactly the sender's rules.
 bool dtkv_rules_apply (const dtkv_rules_t *self, dtkv_access_t *access);
 

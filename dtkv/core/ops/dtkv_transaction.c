@@ -213,40 +213,21 @@ bool dtkv_transaction_writes (const void *body, size_t bytes)
     return s_highest (body, bytes, s_writes, 1, 0) > 0;
 }
 
-static uint32_t s_level_of_body (const void *body, size_t bytes, unsigned nested);
-
 static uint32_t s_level (const dtkv_transaction_item_t *item, unsigned nested)
 {
     if (item->operation == PROTOCOL_TRANSACTION) {
-        const uint32_t level = nested < DTKV_TRANSACTION_NESTED_MAX
-                                   ? s_level_of_body (item->body.data, item->body.bytes, nested + 1)
-                                   : 0;
-        return level > DT_LEVEL_ATTACHED ? level : DT_LEVEL_ATTACHED;
+        return nested < DTKV_TRANSACTION_NESTED_MAX
+                   ? s_highest (item->body.data, item->body.bytes, s_level, DT_LEVEL, nested + 1)
+                   : 0;
     }
     return protocol_may_be_inside (item->operation, PROTOCOL_INSIDE_TRANSACTION)
                ? dtkv_operation_level (item->operation, item->body.data, item->body.bytes)
-               : DT_LEVEL_FIRST;
-}
-
-static uint32_t s_level_of_body (const void *body, size_t bytes, unsigned nested)
-{
-    uint32_t level = s_highest (body, bytes, s_level, DT_LEVEL, nested);
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body, bytes);
-    (void) msgpack_cursor_array (&cursor);
-    for (uint32_t count = msgpack_cursor_array (&cursor); count && cursor.rc == 0; count--) {
-        const dtkv_if_t kind = dtkv_compare_read (&cursor).kind;
-        const uint32_t needed = kind >= DTKV_IF_TOPIC_END ? DT_LEVEL_TOPICS
-                                : kind >= DTKV_IF_COMPARE ? DT_LEVEL_ATTACHED
-                                                          : 0;
-        level = needed > level ? needed : level;
-    }
-    return level ? level : DT_LEVEL_FIRST;
+               : 0;
 }
 
 uint32_t dtkv_transaction_level (const void *body, size_t bytes)
 {
-    return s_level_of_body (body, bytes, 0);
+    return s_highest (body, bytes, s_level, DT_LEVEL, 0);
 }
 
 static uint32_t s_publishes (const dtkv_transaction_item_t *item, unsigned nested)

@@ -5,7 +5,6 @@
 #include "dtkv/core/ops/dtkv_caller.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_types.h"
-#include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_reach.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -152,11 +151,8 @@ int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, DTKV_DIR_EXISTS);
     }
     int code = node ? s_may_renew (self, node, request->flags) : 0;
-    if (!code && node && s_keeps_ttl (request->flags)) {
-        if (self->has_level_11) {
-            return dtkv_put_value (self, path, request->value, request->flags);
-        }
-        self->fallbacks |= DTKV_FALLBACK_RENEWED; // Older versions ignore the flag here.
+    if (!code && node && s_keeps_ttl (request->flags) && self->has_level_11) {
+        return dtkv_put_value (self, path, request->value, request->flags);
     }
     if (!code) {
         code = s_lifetime (self, request, node, &lifetime);

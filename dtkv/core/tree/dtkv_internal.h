@@ -24,7 +24,7 @@ typedef enum {
 } dtkv_internal_t;
 
 typedef struct {
-    uint32_t level;         // The feature level that it needs. Some payloads need a higher one.
+    uint32_t level;         // The feature level that it needs.
     const char *audit_name; // NULL if it gets no line in the audit file.
 } dtkv_internal_row_t;
 

@@ -5,6 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
@@ -321,12 +322,16 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const watch_
     watch_t *watch = watch_new (&self->registry, stream, wanted->path.data, wanted->path.bytes,
                                 wanted->ranged ? &wanted->range : NULL, &like);
     code = wanted->parts.bytes > 0 ? s_add_parts (self, watch, wanted, start) : 0;
+    if (!code && watch_is_blind (self, watch)) {
+        self->why = "the watch would miss the subtrees that are mounted below its path. Its client "
+                    "sends neither `parts` nor `moves`, or " DT_TOO_OLD;
+        code = DTKV_SPANS_GROUPS;
+    }
     if (code) {
         watch_destroy (&self->registry, &watch);
         return code;
     }
     stream->has_had_watch = true;
-    watch_note_if_blind (self, watch);
     if (start->until) {
         watch_stop_at_switch (self, watch, start->until);
     }
@@ -350,6 +355,7 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, watch_body_t *bo
         stream->asked = true;
         watch_stream_set_ready (&self->registry, stream, true);
     }
+    const size_t reply_bytes = reply->bytes;
     msgpack_write_array (reply, body->count);
     for (uint32_t i = 0; i < body->count; i++) {
         watch_wanted_t wanted;
@@ -360,6 +366,10 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, watch_body_t *bo
         int code = s_add_one (self, stream, &wanted, &start);
         watch_spend (self, ITEM_COST + NAME_BYTE_COST * (wanted.path.bytes + wanted.range.from.bytes +
                                                          wanted.range.to.bytes));
+        if (code == DTKV_SPANS_GROUPS && body->count == 1) { // Clients show only a request's text.
+            reply->bytes = reply_bytes;
+            return s_nil (reply, DTKV_CLIENT_REQ_ERROR);
+        }
         const dtkv_mount_t *mount = code == DTKV_MOVED ? s_mount (self, &wanted) : NULL;
         const bool has_parts = code == DTKV_SUCCESS && stream->parts;
         msgpack_write_array (reply, mount || has_parts ? 5 : code == DTKV_COMPACTED ? 3 : 2);

@@ -51,9 +51,6 @@ typedef struct {
     uint64_t watches_max; // of all streams
     uint32_t streams_max;
     dtkv_watch_pool_t *pool; // Borrowed. NULL: memory is not limited.
-    // Told at most once a minute of a watch that leaves out the subtrees mounted below its path; or NULL.
-    void (*on_blind) (void *argument, msgpack_slice_t path);
-    void *argument;
 } dtkv_watches_options_t;
 
 // Who asked: opaque bytes, equal for requests of the same connection.

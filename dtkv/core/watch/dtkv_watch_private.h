@@ -37,7 +37,6 @@ struct dtkv_watches {
     uint64_t heard;           // position: events before it are known to the streams they concern
     watch_round_t round;      // The current or last one.
     uint64_t switch_index;    // of the last move of a subtree that was looked at
-    uint64_t blind_due_ms;    // `on_blind` is not called before this time.
     uint64_t last_stream;     // id given last
     const char *why;          // See dtkv_watches_why.
     void (*pause) (void);     // See dtkv_watches_set_pause; or NULL.
@@ -146,8 +145,8 @@ bool watch_event_has_mount (const dtkv_event_t *event);
 const dtkv_mount_t *watch_next_mount (dtkv_watches_t *self, const watch_t *watch,
                                       uint32_t *position);
 
-// Call `on_blind` if a client that does not merge groups misses a mounted subtree.
-void watch_note_if_blind (dtkv_watches_t *self, const watch_t *watch);
+// Whether its client does not merge groups, and would miss a mounted subtree unawares.
+bool watch_is_blind (dtkv_watches_t *self, const watch_t *watch);
 
 // The rest of this group of functions is for a watch with parts (dtkv_watch_parts.h).
 

@@ -143,14 +143,14 @@ static void s_visit_for_mounts (dtkv_watches_t *self, watch_t *watch)
     const dtkv_mount_t *mount =
         has_left ? &left : dtkv_mounts_above (&self->view.mounts, place->path, place->path_bytes);
     if (mount) {
-        // The watch of the Python package 0.2.0 hangs if the item has a sixth element.
         s_note_ended (watch->stream, watch, watch->stream->lag_index, DTKV_MOVED, mount,
                       has_left && !watch->paging && watch->follows);
         s_destroy (self, watch);
+    } else if (watch_is_blind (self, watch)) {
+        s_note_ended (watch->stream, watch, watch->stream->lag_index, DTKV_LAGGED, NULL, false);
+        s_destroy (self, watch);
     } else if (watch->until != 0) {
         s_visit_for_loss (self, watch);
-    } else {
-        watch_note_if_blind (self, watch);
     }
 }
 

@@ -13,8 +13,6 @@
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 
-enum { BLIND_PAUSE_MS = 60000 };
-
 bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint32_t depth,
                          const dtkv_range_t *range)
 {
@@ -81,17 +79,11 @@ void watch_visit_for_switches (dtkv_watches_t *self, watch_t *watch)
     }
 }
 
-void watch_note_if_blind (dtkv_watches_t *self, const watch_t *watch)
+bool watch_is_blind (dtkv_watches_t *self, const watch_t *watch)
 {
     uint32_t position = 0;
-    if (watch->stream->parts || watch->reports_moves || watch->depth < 2 ||
-        !self->options.on_blind || self->now_ms < self->blind_due_ms ||
-        !watch_next_mount (self, watch, &position)) {
-        return;
-    }
-    self->blind_due_ms = self->now_ms + BLIND_PAUSE_MS;
-    self->options.on_blind (self->options.argument,
-                            (msgpack_slice_t){watch->place->path, watch->place->path_bytes});
+    return !watch->stream->parts && !watch->reports_moves && watch->depth >= 2 &&
+           watch_next_mount (self, watch, &position);
 }
 
 void watch_hear_switches (dtkv_watches_t *self)

@@ -78,13 +78,13 @@ static bool s_is_covered (const dtkv_tree_t *tree, const dtkv_link_t *link)
 }
 
 // This and the next function return the position at which the next round continues.
-static size_t s_choose_known (s_choice_t *self, size_t at, bool asks_mounts)
+static size_t s_choose_known (s_choice_t *self, size_t at)
 {
     const dtkv_links_t *known = &self->tree->quotas->remotes;
     for (at = at < known->count ? at : 0; at < known->count && self->bytes_left > 0; at++) {
         const dtkv_remotes_t *records = dt_ranked_at (&known->items, at);
         const dtkv_link_t *link = &records->items->link;
-        if (link->kind == DTKV_LINK_BOUND || (asks_mounts && s_is_covered (self->tree, link))) {
+        if (link->kind == DTKV_LINK_BOUND || s_is_covered (self->tree, link)) {
             dt_buffer_append (&self->links, link, sizeof *link);
         } else {
             dt_buffer_append (&self->exchange->dropped, records->encoded.data,
@@ -132,27 +132,22 @@ static void s_add_question (dtkv_exchange_t *self, const dtkv_tree_t *tree, cons
     }
 }
 
-void dtkv_exchange_init (dtkv_exchange_t *self, const dtkv_tree_t *tree, bool asks_mounts,
-                         dtkv_exchange_turn_t *turn, const dtkv_link_t *hints, size_t hints_count)
+void dtkv_exchange_init (dtkv_exchange_t *self, const dtkv_tree_t *tree, dtkv_exchange_turn_t *turn,
+                         const dtkv_link_t *hints, size_t hints_count)
 {
-    *self = (dtkv_exchange_t){.headroom = {UINT64_MAX, UINT64_MAX, UINT64_MAX},
-                              .takes_turns = turn != NULL};
-    const uint64_t bytes = turn ? TURN_BYTES : UINT64_MAX / 2;
-    const dtkv_exchange_turn_t from = turn ? *turn : (dtkv_exchange_turn_t){0};
-    s_choice_t choice = {self, tree, .bytes_left = bytes};
-    dtkv_exchange_turn_t next = {.link = s_choose_known (&choice, from.link, asks_mounts)};
-    choice.bytes_left = bytes;
-    next.mount = asks_mounts ? s_choose_unrecorded (&choice, from.mount) : 0;
-    choice.bytes_left = 2 * bytes;
+    *self = (dtkv_exchange_t){.headroom = {UINT64_MAX, UINT64_MAX, UINT64_MAX}};
+    const dtkv_exchange_turn_t from = *turn;
+    s_choice_t choice = {self, tree, .bytes_left = TURN_BYTES};
+    turn->link = s_choose_known (&choice, from.link);
+    choice.bytes_left = TURN_BYTES;
+    turn->mount = s_choose_unrecorded (&choice, from.mount);
+    choice.bytes_left = 2 * (uint64_t) TURN_BYTES;
     for (size_t i = 0; i < hints_count && choice.bytes_left > 0; i++) {
         dt_assert (hints[i].kind == DTKV_LINK_BOUND);
         dt_buffer_append (&choice.links, &hints[i], sizeof *hints);
         s_spend (&choice, hints[i].path.bytes);
     }
-    self->is_partial = from.link > 0 || next.link > 0;
-    if (turn) {
-        *turn = next;
-    }
+    self->is_partial = from.link > 0 || turn->link > 0;
     const size_t count = choice.links.bytes / sizeof (dtkv_link_t);
     (void) dt_buffer_reserve (&choice.links, 0);
     dtkv_link_t *links = (dtkv_link_t *) choice.links.data;
@@ -380,8 +375,6 @@ static bool s_are_equal (const dt_buffer_t *one, const dt_buffer_t *other)
 // The usage that is dropped comes before all bounds, so `dropped` stays in order.
 dtkv_exchange_change_t dtkv_exchange_finish (dtkv_exchange_t *self, dt_buffer_t *payload)
 {
-    static const dtkv_remotes_t none;
-    const size_t bytes_max = self->takes_turns ? CHANGES_BYTES_MAX : DTKV_REMOTE_BYTES_MAX;
     dt_buffer_t records = {0};
     dtkv_used_t drift = {0};
     bool is_alike = self->dropped.bytes == 0;
@@ -389,15 +382,12 @@ dtkv_exchange_change_t dtkv_exchange_finish (dtkv_exchange_t *self, dt_buffer_t 
         const dtkv_question_t *question = &self->questions[i];
         const dtkv_remotes_t *known = &question->known;
         const dtkv_remotes_t *next = question->is_answered ? &question->answer : known;
-        if (self->takes_turns && s_are_equal (&next->encoded, &known->encoded)) {
+        if (s_are_equal (&next->encoded, &known->encoded)) {
             continue;
         }
-        if (records.bytes + next->encoded.bytes > bytes_max) {
+        if (records.bytes + next->encoded.bytes > CHANGES_BYTES_MAX) {
             self->is_partial = true;
-            if (self->takes_turns) {
-                continue;
-            }
-            next = &none;
+            continue;
         }
         if (next->count == 0 && question->link.kind == DTKV_LINK_BOUND) {
             dt_buffer_append (&self->dropped, known->encoded.data, known->encoded.bytes);
@@ -405,11 +395,9 @@ dtkv_exchange_change_t dtkv_exchange_finish (dtkv_exchange_t *self, dt_buffer_t 
         dt_buffer_append (&records, next->encoded.data, next->encoded.bytes);
         is_alike = s_add_drift (known, next, &drift) && is_alike;
     }
-    msgpack_write_array (payload, 1 + self->takes_turns);
+    msgpack_write_array (payload, 2);
     msgpack_write_bin (payload, records.data, (uint32_t) records.bytes);
-    if (self->takes_turns) {
-        msgpack_write_bin (payload, self->dropped.data, (uint32_t) self->dropped.bytes);
-    }
+    msgpack_write_bin (payload, self->dropped.data, (uint32_t) self->dropped.bytes);
     dt_buffer_deinit (&records);
     return is_alike ? s_judge (self, drift) : DTKV_EXCHANGE_URGENT;
 }

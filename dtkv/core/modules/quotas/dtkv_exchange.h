@@ -9,8 +9,7 @@
 // A mounted group does not know who mounts it. It finds out when it is asked for its usage, and passes
 // that link as a hint to its next round.
 //
-// From DT_LEVEL_CORRECTIONS on, a round asks about some 700 links, which take turns, and records only
-// what has changed. Below that level it asks about all, and the records must fit into one entry.
+// A round asks about some 700 links, which take turns, and records only what has changed.
 
 #ifndef DTKV_EXCHANGE_H
 #define DTKV_EXCHANGE_H
@@ -40,7 +39,6 @@ typedef struct {
     uint32_t count;
     dt_buffer_t dropped;  // The encoded usage of mount points that no quota covers any more.
     dtkv_used_t headroom; // The least space that is left in the quotas above those links.
-    bool takes_turns;     // The entry holds only the changes.
     bool is_partial;      // Other links wait for their turn.
 } dtkv_exchange_t;
 
@@ -50,10 +48,9 @@ typedef enum {
     DTKV_EXCHANGE_URGENT, // Write them now.
 } dtkv_exchange_change_t;
 
-// Begin a round. `hints` are links of the kind BOUND, and may repeat. Unless `asks_mounts`, the mounted
-// groups are left alone. `turn` is NULL below DT_LEVEL_CORRECTIONS.
-void dtkv_exchange_init (dtkv_exchange_t *self, const dtkv_tree_t *tree, bool asks_mounts,
-                         dtkv_exchange_turn_t *turn, const dtkv_link_t *hints, size_t hints_count);
+// Begin a round. `hints` are links of the kind BOUND, and may repeat.
+void dtkv_exchange_init (dtkv_exchange_t *self, const dtkv_tree_t *tree, dtkv_exchange_turn_t *turn,
+                         const dtkv_link_t *hints, size_t hints_count);
 void dtkv_exchange_deinit (dtkv_exchange_t *self);
 
 // Append the encoded records that the group `asker` should keep for its link `asked`. `tree` is the

@@ -10,7 +10,6 @@
 #include "dtkv/core/modules/topics/dtkv_schedule_ops.h"
 #include "dtkv/core/modules/topics/dtkv_timer.h"
 #include "dtkv/core/modules/topics/dtkv_topic_member.h"
-#include "dtkv/core/ops/dtkv_level.h"
 #include "transport/protocol/protocol_revoked.h"
 
 static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -60,8 +59,6 @@ static int s_lifetime (dtkv_context_t *self, const dtkv_request_t *request,
     const bool is_wall =
         request->publish.time_ms != 0 && self->has_wall_timers && due_ms < DTKV_DEADLINE_WALL;
     lifetime->deadline_ms = is_wall ? DTKV_DEADLINE_WALL + due_ms : self->now_ms + lifetime->ttl_ms;
-    self->fallbacks |=
-        request->publish.time_ms != 0 && !self->has_wall_timers ? DTKV_FALLBACK_DELAY : 0;
     return 0;
 }
 
