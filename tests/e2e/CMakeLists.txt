@@ -70,11 +70,11 @@ set_tests_properties (e2e_memory_cap e2e_memory_cap_encrypted e2e_memory_cap_con
 
 add_test (NAME e2e_workers
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_workers.py ${CMAKE_BINARY_DIR})
-foreach (name worker_styles app_hosts)
+foreach (name worker_styles app_hosts too_old)
     add_test (NAME e2e_${name}
               COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
 endforeach ()
-set_tests_properties (e2e_workers e2e_worker_styles e2e_app_hosts PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
+set_tests_properties (e2e_workers e2e_worker_styles e2e_app_hosts e2e_too_old PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 # One function needs Node.js, so it is a test of its own.
 set (subtree_clients /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_subtree_clients.py ${CMAKE_BINARY_DIR})

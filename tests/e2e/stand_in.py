@@ -35,8 +35,9 @@ Answer = Callable[[int, object], tuple[int, object] | None]
 class StandIn:
     """A node of which every answer is made up."""
 
-    def __init__(self, answer: Answer) -> None:
+    def __init__(self, answer: Answer, version: str = "stand-in") -> None:
         self._answer = answer
+        self._version = version
         self._context = zmq.Context()
         self._socket = self._context.socket(zmq.ROUTER)
         self._socket.setsockopt(zmq.LINGER, 0)
@@ -67,7 +68,7 @@ class StandIn:
             self.requests.append(request)
         try:
             answer = (
-                (0, [1, 0, 7, 1, 99, LIMITS, [1], "stand-in"])
+                (0, [1, 0, 7, 1, 99, LIMITS, [1], self._version])
                 if operation == Op.HELLO
                 else self._answer(operation, body)
             )

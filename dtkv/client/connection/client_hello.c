@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "dtkv/client/connection/client_loop.h"
 #include "transport/protocol/protocol_hello.h"
 #include "transport/protocol/protocol_operation.h"
@@ -64,6 +65,12 @@ static int s_read (client_loop_t *self, const dt_result_t *result, protocol_hell
     return hello->version == PROTOCOL_VERSION ? 0 : DT_PROTOCOL_VERSION;
 }
 
+static bool s_is_too_old (msgpack_slice_t version)
+{
+    return version.bytes > 3 && memcmp (version.data, "0.", 2) == 0 && version.data[2] < '6' &&
+           version.data[3] == '.';
+}
+
 void client_hello_answered (client_loop_t *self, uint32_t number, const dt_result_t *result)
 {
     client_link_t *link = &self->links[number];
@@ -86,6 +93,10 @@ void client_hello_answered (client_loop_t *self, uint32_t number, const dt_resul
     int code = s_read (self, result, &hello);
     if (code) {
         client_link_fail (self, number, code, "hello: the node uses an incompatible protocol");
+        return;
+    }
+    if (s_is_too_old (hello.server_version)) {
+        client_link_fail (self, number, DT_PROTOCOL_VERSION, "the node " DT_TOO_OLD);
         return;
     }
     bool is_given = number < self->given;

@@ -191,7 +191,14 @@ export class Nodes {
         link.limited = reply.code === codes.BUSY;
         return;
       }
-      const [, , , node, , limits, groups] = reply.body;
+      const [, , , node, , limits, groups, version] = reply.body;
+      if (/^0\.[1-5]\./.test(toText(version))) {
+        this.disconnected(
+          link,
+          'the node is older than 0.6.0, the oldest supported version: upgrade it',
+        );
+        return;
+      }
       const core = this.#core;
       core.frameMax = exact(limits.frame_bytes_max || core.frameMax);
       core.valueMax = exact(limits.value_bytes_max || core.valueMax);

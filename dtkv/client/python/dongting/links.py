@@ -9,6 +9,7 @@ for themselves whether they may be sent again.
 """
 
 import random
+import re
 import secrets
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Protocol, Sequence, Tuple
 
@@ -322,6 +323,11 @@ class Links:
             why = reply.message or "check that this is a node's client endpoint"
             failure = f"the handshake failed with code {reply.code}: {why}"
             self.closed_by(link, failure, reply.code == PROTOCOL_VERSION, reply.reason)
+            return
+        if re.match(r"0\.[1-5]\.", to_text(reply.body[7])):
+            self.closed_by(
+                link, "the node is older than 0.6.0, the oldest supported version: upgrade it", True
+            )
             return
         link.state = READY
         link.cluster, link.node = reply.body[2:4]
