@@ -35,14 +35,14 @@ Answer = Callable[[int, object], tuple[int, object] | None]
 class StandIn:
     """A node of which every answer is made up."""
 
-    def __init__(self, answer: Answer, version: str = "stand-in") -> None:
+    def __init__(self, answer: Answer, version: str = "stand-in", endpoint: str = "") -> None:
         self._answer = answer
         self._version = version
         self._context = zmq.Context()
         self._socket = self._context.socket(zmq.ROUTER)
         self._socket.setsockopt(zmq.LINGER, 0)
         # The port stays reserved, because a client keeps calling it after the stand-in has died.
-        self.endpoint = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
+        self.endpoint = endpoint or f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
         self._socket.bind(self.endpoint)
         self.requests: list[list[object]] = []  # as they came, without hello
         self._thread = threading.Thread(target=self._serve, daemon=True)

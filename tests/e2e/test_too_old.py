@@ -32,6 +32,15 @@ def test_every_client_refuses_an_old_node(workspace):
         check_equal(node.requests, [], "what the node was asked")
 
 
+def test_a_member_that_is_too_old_is_not_taken_for_lost(workspace):
+    cluster = lib.Cluster(workspace, count=2).start()
+    cluster.ctl("put", "k", "1")
+    cluster.nodes[2].kill()
+    with contextlib.closing(StandIn(lambda *_: None, "0.4.0", cluster.service[2])):
+        said = cluster.nodes[1].ctl("cluster", code=6).err
+    check(f"{cluster.service[2]} {TOO_OLD}" in said and "revive" not in said, said)
+
+
 def test_a_node_refuses_the_hello_of_an_old_c_library(workspace):
     with zmq.Context.instance().socket(zmq.DEALER) as socket:
         socket.connect(workspace.node().endpoint)

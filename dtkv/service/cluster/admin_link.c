@@ -1,5 +1,7 @@
 #include "dtkv/service/cluster/admin_link.h"
 
+#include <stdio.h>
+
 #include "dtkv/client/request/client_pin.h"
 #include "transport/protocol/protocol_admin.h"
 
@@ -42,6 +44,9 @@ int admin_link_open (admin_link_t *self, const admin_cluster_source_t *source,
     options.in_flight_max = 2 * ADMIN_LINK_WINDOW;
     code = *address.endpoint ? source->open (source->context, &self->client, &options, self->why)
                              : DT_TIMEOUT;
+    if (code == DT_PROTOCOL_VERSION) {
+        snprintf (self->why, sizeof self->why, ADMIN_WHY_TOO_OLD);
+    }
     self->is_opened = code == DT_SUCCESS;
     code = code == DT_SUCCESS ? dt_client_limits (self->client, &self->limits) : code;
     const bool is_foreign = self->limits.cluster_id != cluster_id && !address.is_any_cluster;

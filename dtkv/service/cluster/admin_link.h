@@ -13,6 +13,8 @@ enum {
     ADMIN_LINK_WINDOW = 256, // Most requests in flight to one node, which has other clients too.
 };
 
+#define ADMIN_WHY_TOO_OLD "too old" // The `why` of a node whose version is not supported.
+
 // The node that a link is to reach.
 typedef struct {
     uint32_t node_id;     // 0 if it is not known. Node calls need it.
