@@ -30,8 +30,13 @@ SHIPPED = (
 SAMPLE = "^(e2e_(http_keys|types|dtctl_typed|tree_reads)|python_store|demo_kv_transaction)$"
 
 # These test the release's own files: they build its source, check its manual, or compare it with earlier releases.
-# Or they search with new seeds, which today's copies of them do.
-LEFT_OUT = ("-LE", "^(packages|seeds)$", "-E", "^(reference|released)_|_new_seeds$")
+# Or they repeat its other tests with new seeds, moves, slow links or a clock, which today's copies of them do.
+LEFT_OUT = (
+    "-LE",
+    "^(packages|seeds|sharded|zones|benchmarks)$",
+    "-E",
+    "^(reference|released)_|_new_seeds$",
+)
 
 
 def prepare(workspace):

@@ -29,10 +29,6 @@ CREATE_IN_MANUAL = """\
     for number in (1, 2, 3):
         page.shell(f"dtd --create --data-dir node{number}")
 """
-CREATE_PEERS = """\
-    page.shell("for place in DIR peer2 peer3; do dtd --create --data-dir $place; done")
-"""
-PEERS_START = "    peers = [member(page, n, "
 # It refuses a directory that has data.
 CREATE_IN_C = "    (void) dt_server_create (&options, error, sizeof error);\n"
 # The bound of dt_range_all, which the released headers lack.
@@ -83,7 +79,6 @@ STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
             "def cluster(page):\n",
             "def cluster(page):\n" + CREATE_IN_MANUAL,
         ),
-        ("tests/e2e/test_manual.py", PEERS_START, CREATE_PEERS + PEERS_START),
     ),
     # A group that still has sessions is removed only with --yes.
     "groups": (("tests/clients/cases/subtrees.json", '"rm", "6"]', '"rm", "6", "--yes"]'),),
