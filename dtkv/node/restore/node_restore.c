@@ -16,7 +16,7 @@
 #include "dtkv/core/dtkv_void.h"
 #include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
-#include "dtkv/core/modules/quotas/dtkv_exchange.h"
+#include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/modules/topics/dtkv_tap_topic.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
@@ -37,6 +37,7 @@
 #include "storage/node/time_file.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "storage/vfs/vfs_posix.h"
+#include "transport/protocol/msgpack_writer.h"
 
 enum { PIECE_BYTES = 1024 * 1024 };
 
@@ -103,7 +104,8 @@ static void s_forget_other_groups (const node_backup_t *backup, uint64_t index)
     }
     dt_buffer_t payload = {0};
     dt_buffer_t reply = {0};
-    (void) dtkv_exchange_finish (&(dtkv_exchange_t){0}, &payload);
+    msgpack_write_array (&payload, 1); // This form replaces all records, at any level.
+    msgpack_write_bin (&payload, NULL, 0);
     const dt_entry_t entry = {
         .type = DT_ENTRY_COMMAND,
         .operation = DTKV_REMOTE_SET,
