@@ -390,7 +390,7 @@ void cross_links_deinit (cross_links_t *self)
 
 // --- answering -------------------------------------------------------------------------------------
 
-// Either all steps only read, or none does. A node of 0.4.0 takes those that do for malformed.
+// Either all steps only read, or none does.
 static bool s_are_steps (const raft_call_asked_t *asked, bool *only_reads)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (asked->body, asked->bytes);

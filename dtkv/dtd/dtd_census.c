@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "dtkv/cluster/cluster_rejoin.h"
 #include "dtkv/dtd/dtd_http.h"
@@ -139,7 +140,7 @@ static void s_ask (s_work_t *self, const raft_node_info_t *contact)
         [PEER_SEED_NO_HANDSHAKE] = "fails the handshake (check cluster-key)",
         [PEER_SEED_SILENT] = "does not answer",
         [PEER_SEED_CLIENT_PORT] = "is an endpoint for clients",
-        [PEER_SEED_TOO_OLD] = "is older than version 0.3.0",
+        [PEER_SEED_TOO_OLD] = DT_TOO_OLD,
     };
     const peer_seed_question_t question = {
         .endpoint = contact->peer,

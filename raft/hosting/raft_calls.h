@@ -15,7 +15,7 @@
 //
 // A call is carried out at most once and is never repeated here. The first calls over a new link
 // can be lost while the nodes connect, so give routine calls a short deadline and repeat them.
-// Nodes older than 0.3.0 ignore calls. docs/internals/PEER_PROTOCOL.md describes the format.
+// docs/internals/PEER_PROTOCOL.md describes the format.
 
 #ifndef RAFT_CALLS_H
 #define RAFT_CALLS_H

@@ -6,7 +6,7 @@
 //
 //     service  where clients reach the sender; "": not known
 //     group    one that it hosts, ascending
-//     question bin, for the access rules (raft_keeper_rules.c); nodes before 0.3.0 send none
+//     question bin, for the access rules (raft_keeper_rules.c)
 //     level    the feature level that the sender knows, from 11 on
 //
 // So a node can say of a group it does not host who does. What is told may be old by the time it is

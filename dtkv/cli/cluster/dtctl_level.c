@@ -7,7 +7,6 @@
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/dtctl_revoked.h"
 #include "dtkv/cluster/cluster_health.h"
 #include "dtkv/service/cluster/admin_level.h"
 
@@ -111,8 +110,7 @@ static void s_show (dtctl_t *self, uint32_t group, uint32_t level, const char *s
 }
 
 // Show the level of a group, after raising it if that is wanted. Returns 0, or the client's code.
-static int s_visit (dtctl_t *self, const admin_probe_t *host, uint32_t group, bool raises,
-                    bool *has_risen)
+static int s_visit (dtctl_t *self, const admin_probe_t *host, uint32_t group, bool raises)
 {
     const admin_cluster_source_t source = dtctl_view_source (self, 0);
     const admin_node_t *status = &admin_probe_replica (host, group)->status;
@@ -130,7 +128,6 @@ static int s_visit (dtctl_t *self, const admin_probe_t *host, uint32_t group, bo
         state = "in force";
     } else if ((code = admin_level_raise (&source, host, group, &level, why)) == 0) {
         state = level == status->level ? "is the highest already" : "raised";
-        *has_risen |= level != status->level;
     }
     s_show (self, group, level, state, why);
     return code;
@@ -146,19 +143,16 @@ static int s_visit_all (dtctl_nodes_t *named, const admin_cluster_t *view, bool 
         is_incomplete = true;
     }
     size_t count = 0, failed = 0;
-    bool is_denied = false, has_risen = false;
+    bool is_denied = false;
     for (size_t i = 0; i < view->catalog.groups_count; i++) {
         const cluster_group_t *group = &view->catalog.groups[i];
         const admin_probe_t *host = s_find_host (view, group);
         if (host) {
-            const int code = s_visit (named->ctl, host, group->id, raises, &has_risen);
+            const int code = s_visit (named->ctl, host, group->id, raises);
             failed += code != 0;
             is_denied |= code == DT_DENIED;
             count++;
         }
-    }
-    if (has_risen) {
-        dtctl_revoked_note (named->ctl, NULL, dt_text ("all ."));
     }
     if (count == 0) {
         dtctl_complain ("no group was found: name a node of the cluster with --endpoint");
@@ -205,7 +199,7 @@ const dtctl_command_t dtctl_command_level = {
     "After an upgrade, a group keeps its feature level until a request needs a higher level. Such a\n"
     "request is refused while any member is down, so raise the level as soon as you decide to keep\n"
     "the new version. Once the level is raised, nodes cannot be downgraded to a version that does not\n"
-    "support that level. raise names the change feeds and timers that stop for lack of a permission.\n"
+    "support that level.\n"
     "\n"
     "Both commands cover every group of the cluster, even with --group. dtctl finds the groups through\n"
     "the catalog, the groups' members and the mount points. Without the list permission on the root,\n"
