@@ -32,12 +32,12 @@ START_TEST (codes_have_the_protocols_numbers_names_and_texts)
 }
 END_TEST
 
-START_TEST (a_result_gives_the_reason_that_was_set_or_that_an_older_node_means)
+START_TEST (a_result_gives_the_reason_that_was_set)
 {
     dt_result_t result = {.code = DT_OVER_QUOTA, .message = dt_text ("at most 9 workers can wait")};
     dt_stages_t stages;
     ck_assert_int_eq (dt_result_reason (NULL), 0);
-    ck_assert_int_eq (dt_result_reason (&result), DT_REASON_TOO_MANY_WORKERS);
+    ck_assert_int_eq (dt_result_reason (&result), 0);
 #define SAME(NAME, number, ...)                                                                    \
     client_result_set_reason (&result, DT_REASON_##NAME);                                          \
     ck_assert_int_eq (dt_result_reason (&result), number);                                         \
@@ -77,7 +77,7 @@ int main (void)
     TCase *tcase = tcase_create ("client_types");
     tcase_add_test (tcase, operations_are_the_protocols);
     tcase_add_test (tcase, codes_have_the_protocols_numbers_names_and_texts);
-    tcase_add_test (tcase, a_result_gives_the_reason_that_was_set_or_that_an_older_node_means);
+    tcase_add_test (tcase, a_result_gives_the_reason_that_was_set);
     tcase_add_test (tcase, flags_are_the_protocols);
     tcase_add_test (tcase, groups_have_the_protocols_flags_and_limits);
     suite_add_tcase (suite, tcase);

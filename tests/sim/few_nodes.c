@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "raft/group/raft_change.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -265,7 +266,9 @@ raft_status_t few_nodes_status (few_nodes_t *self, uint32_t id, uint32_t group)
 static bool s_leads (few_nodes_t *self, uint32_t id, uint32_t group)
 {
     sim_node_t *node = self->lan.nodes[id].node;
-    return node && sim_node_core (node, group) && few_nodes_status (self, id, group).ready;
+    const bool runs = node && sim_node_core (node, group);
+    const raft_status_t status = runs ? few_nodes_status (self, id, group) : (raft_status_t){0};
+    return status.ready && status.level >= DT_LEVEL_MIN;
 }
 
 void few_nodes_lead (few_nodes_t *self, uint32_t group)

@@ -16,7 +16,13 @@
 enum { SILENT_MS = 2500, RETRY_WITHIN_MS = 80, AWAY_WITHIN_MS = 1500, LEAVES_ONE_IN = 100 };
 
 // Numbers of docs/internals/PROTOCOL.md, "Watches".
-enum { OPTION_AFTER = 3, OPTION_INITIAL = 4, OPTION_FILTERS = 5, OPTION_RESUMES = 7 };
+enum {
+    OPTION_AFTER = 3,
+    OPTION_INITIAL = 4,
+    OPTION_FILTERS = 5,
+    OPTION_RESUMES = 7,
+    OPTION_MOVES = 8
+};
 enum { FILTER_NO_VALUES = 4, FILTER_PREVIOUS = 8 };
 enum { PUSH_CHANGES = 1, PUSH_PART = 2, PUSH_INITIAL = 3, PUSH_WHOLE = 4, PUSH_ENDED = 6 };
 
@@ -171,6 +177,16 @@ void sim_moves_watcher_act (sim_moves_t *self, sim_moves_watcher_t *watcher)
     watcher->next_ns = sim_cluster_now_ns (self->cluster) + MS (is_up ? SILENT_MS : 1);
 }
 
+static bool s_has_nested_tree (const sim_moves_t *self, const sim_moves_tree_t *tree)
+{
+    for (size_t i = 0; i < SIM_MOVES_TREES; i++) {
+        if (self->trees[i].parent == tree) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void s_add (sim_moves_t *self, sim_moves_watcher_t *watcher)
 {
     dt_buffer_t body = {0};
@@ -180,7 +196,9 @@ static void s_add (sim_moves_t *self, sim_moves_watcher_t *watcher)
     msgpack_write_array (&body, 3);
     msgpack_write_uint (&body, 1);
     msgpack_write_text (&body, watcher->tree->path);
-    msgpack_write_map (&body, watcher->is_whole ? 3 : 2);
+    msgpack_write_map (&body, watcher->is_whole ? 4 : 3);
+    msgpack_write_uint (&body, OPTION_MOVES); // Without it, no watch may be above a mount point.
+    msgpack_write_bool (&body, s_has_nested_tree (self, watcher->tree));
     msgpack_write_uint (&body, OPTION_FILTERS);
     msgpack_write_uint (&body, FILTER_NO_VALUES | FILTER_PREVIOUS);
     if (watcher->is_whole) {

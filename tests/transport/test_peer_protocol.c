@@ -17,7 +17,7 @@ static const peer_header_t s_header = {
 static void s_check_table (const char *title, const document_row_t *code, int code_count)
 {
     document_row_t rows[16];
-    char *text = document_read ("PEER_PROTOCOL.md");
+    char *text = document_read ("internals/PEER_PROTOCOL.md");
     int count = document_table (text, title, 0, 1, rows, 16);
     document_compare (rows, count, code, code_count);
     free (text);
@@ -137,7 +137,7 @@ static void s_check_vector (const vector_t *vector)
 
 START_TEST (every_vector_of_the_document_holds)
 {
-    char *document = document_read ("PEER_PROTOCOL.md");
+    char *document = document_read ("internals/PEER_PROTOCOL.md");
     char *text = document;
     vector_t vector;
     int count = 0;

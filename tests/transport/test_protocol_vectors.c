@@ -155,7 +155,7 @@ static void s_check (const vector_t *vector)
 
 START_TEST (every_vector_holds_in_both_directions)
 {
-    char *document = document_read ("PROTOCOL.md");
+    char *document = document_read ("internals/PROTOCOL.md");
     char *text = document;
     vector_t vector;
     int count = 0;
@@ -171,7 +171,7 @@ END_TEST
 
 START_TEST (every_operation_has_a_vector)
 {
-    char *document = document_read ("PROTOCOL.md");
+    char *document = document_read ("internals/PROTOCOL.md");
     char *text = document;
     vector_t vector;
     bool seen[256] = {false};
