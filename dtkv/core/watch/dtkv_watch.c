@@ -322,7 +322,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const watch_
     watch_t *watch = watch_new (&self->registry, stream, wanted->path.data, wanted->path.bytes,
                                 wanted->ranged ? &wanted->range : NULL, &like);
     code = wanted->parts.bytes > 0 ? s_add_parts (self, watch, wanted, start) : 0;
-    if (!code && watch_is_blind (self, watch)) {
+    if (!code && !start->until && watch_is_blind (self, watch)) {
         self->why = "the watch would miss the subtrees that are mounted below its path. Its client "
                     "sends neither `parts` nor `moves`, or " DT_TOO_OLD;
         code = DTKV_SPANS_GROUPS;
