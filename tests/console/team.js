@@ -177,7 +177,7 @@ async function secretsAreMasked() {
   await see('Waiting for changes.');
   await put('hunter2');
   await isMasked('ins', 'del');
-  await fetch(`${address}v1/keys/teams/billing/etc/vault/?recursive`, {
+  await fetch(`${address}v1/keys/teams/billing/etc/vault?recursive`, {
     method: 'DELETE',
     headers,
   });

@@ -84,6 +84,7 @@ STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
     "groups": (("tests/clients/cases/subtrees.json", '"rm", "6"]', '"rm", "6", "--yes"]'),),
     # The path of a DELETE does not end with a slash.
     "removals": (
+        ("tests/console/team.js", "etc/vault/?recursive", "etc/vault?recursive"),
         ("tests/e2e/test_front_ends.py", 'DELETE keys/$/d/"', 'DELETE keys/$/d"'),
         ("tests/e2e/test_front_ends.py", "DELETE keys/$/d/?", "DELETE keys/$/d?"),
         ("tests/e2e/test_topics_http.py", "DELETE keys/a/?", "DELETE keys/a?"),
