@@ -26,7 +26,7 @@ LIMITS = {
 
 # The lower half of the id of a config_get that the client library sends by itself.
 MEMBERS_ID = 0xFFFFFFFE
-UNKNOWN_GROUP = 67
+NOT_FOUND, UNKNOWN_GROUP = 2, 67
 
 # What is answered to an operation with a body: [ code, body ]; None: nothing; SystemExit: the node dies.
 Answer = Callable[[int, object], tuple[int, object] | None]
@@ -63,6 +63,9 @@ class StandIn:
         assert isinstance(operation, int) and isinstance(number, int)
         if operation == Op.CONFIG_GET and number & 0xFFFFFFFF == MEMBERS_ID:
             self._socket.send_multipart([*route, msgpack.packb([number, UNKNOWN_GROUP, 0, None])])
+            return True
+        if operation in (Op.GET, Op.BATCH_GET) and "%types" in repr(body):  # No key has a type.
+            self._socket.send_multipart([*route, msgpack.packb([number, NOT_FOUND, 0, None])])
             return True
         if operation != Op.HELLO:
             self.requests.append(request)

@@ -136,11 +136,11 @@ def test_a_page_crosses_a_bounded_number_of_mount_points(workspace: Workspace) -
         node.ctl("quota", "set", path.replace("/", "."), "--keys", "100")
     for route, end in ("topics", ""), ("quotas", "/"):
         page = api(200, f"GET {route}/?limit=2")
-        check_equal((len(page["items"]), page["next"]), (2, "a/200/t"), route)
+        check_equal((len(page["items"]), page["next"]), (2, "a.200.t"), route)
         items = api.http.items(f"/v1/{route}/?limit=2")
         check_equal([item["path"] for item in items], [path + end for path in paths])
         page = api(200, f"GET {route}/m/?limit=1&after=m/000/t")
-        check_equal((page["items"], page["next"]), ([], "m/201"), route)
+        check_equal((page["items"], page["next"]), ([], "m.201"), route)
 
 
 def test_a_team_at_its_shares_finishes_its_work_and_spares_the_other(workspace: Workspace) -> None:

@@ -29,6 +29,12 @@ CREATE_IN_MANUAL = """\
     for number in (1, 2, 3):
         page.shell(f"dtd --create --data-dir node{number}")
 """
+NO_TYPES = """\
+        if operation in (Op.GET, Op.BATCH_GET) and "%types" in repr(body):
+            self._socket.send_multipart([*route, msgpack.packb([number, 2, 0, None])])
+            return True
+"""
+STAND_IN_LOGS = "        if operation != Op.HELLO:\n"
 # It refuses a directory that has data.
 CREATE_IN_C = "    (void) dt_server_create (&options, error, sizeof error);\n"
 # The bound of dt_range_all, which the released headers lack.
@@ -91,6 +97,8 @@ STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
         ("tests/e2e/test_topics_http.py", 'DELETE topics/a/"', 'DELETE topics/a"'),
         ("tests/e2e/test_zmq_repeats.py", 'DELETE keys/app/d/"', 'DELETE keys/app/d"'),
     ),
+    # The stand-in for a node passed for one before 0.3.0, which is not asked for types. Such a node must be upgraded.
+    "stand-in": (("tests/e2e/stand_in.py", STAND_IN_LOGS, NO_TYPES + STAND_IN_LOGS),),
     # A gateway must be able to read etcd's users.
     "gateways": (
         (
