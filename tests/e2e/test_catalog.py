@@ -253,7 +253,7 @@ def test_emptied_founders_do_not_take_over_a_node_that_joined(workspace):
     await_catalog(joined, lambda c: c.moves_max == 7, "node 2 has the copy", LOCAL)
     founder.stop()
     shutil.rmtree(founder.data_dir)
-    os.mkdir(founder.data_dir)
+    lib.run([workspace.program("dtd"), "--create", "--data-dir", founder.data_dir])
     founder.start()
     await_catalog(founder, lambda c: c.nodes.get(2) == NEW, "the new cluster meets node 2")
     founder.ctl("node", "add", "2", "--empty", "--no-wait")

@@ -149,9 +149,10 @@ def test_keys(workspace):
         page.before("--cursor", "dtctl group add 2; dtctl move-subtree app.db --to 2")
         page.try_out("--cursor", until=change)
         cursor = re.findall(r"^1\.(\d+),2\.(\d+):db@(\w+)", page.shell("cat output"), re.M)[-1]
-        page.placeholders.update(zip(("57", "40", "c7"), cursor))
+        page.placeholders.update(zip(("57", "40", "7"), cursor))
         page.shell("dtctl put app.db.host later")
         page.try_out("--cursor --from", until="grep later output")
+        del page.placeholders["7"]
         page.before("lock --list")
         holder = page.background("dtctl lock jobs.nightly -- ./scheduler", "grep leading output")
         page.run("lock --list")

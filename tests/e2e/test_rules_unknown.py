@@ -206,6 +206,7 @@ def test_a_node_ignores_the_rules_of_a_founder_that_lost_its_disk(workspace: lib
     )
     founder.stop()
     os.rename(founder.data_dir, founder.data_dir + ".real")
+    lib.run([workspace.program("dtd"), "--create", "--data-dir", founder.data_dir])
     founder.start()
     for number in range(30):
         guarded.ask_locally(1, "put", f"key{number}", "1")

@@ -224,8 +224,11 @@ def test_an_encrypted_cluster_without_rules_serves_only_its_admin_socket(
 
     def check_closed() -> None:
         for command in (["get", "a"], ["put", "a", "2"], ["snapshot", "take"], ["status"]):
-            ran = node.ctl("--key", stranger, "-t", "500ms", *command, code=6)
+            ran = node.ctl("--key", stranger, "-t", "500ms", *command, code=None)
+            # dtctl asks again until its time is up, so the last attempt of a write may lack its answer.
+            check(ran.code in ((6,) if command[0] in ("get", "status") else (6, 7)), ran)
             check("dtctl access init" in ran.err, ran.err)
+        check_equal(lib.run([*local, "get", "a"]).text, "1")
         check_equal(status(f"http://{console}/v1/keys/a"), 503)
         check_equal(status(f"http://{metrics}/readyz"), 503)
 
