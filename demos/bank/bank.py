@@ -9,6 +9,7 @@ import random
 import signal
 import sys
 import time
+from operator import itemgetter
 from typing import List, Tuple
 
 sys.path.insert(
@@ -144,7 +145,7 @@ def audit(store: dongting.Store) -> None:
             steps.append((f"{ACCOUNTS}.{name}".encode(), expected[name]))
     ledger = [(entry.key, int(entry.value or 0)) for entry in store.read(LEDGER)]
     # Transfers between different accounts may reach the feed in another order than their receipts.
-    fed, due = (sorted(changes, key=lambda change: change[0] or b"") for changes in (ledger, steps))
+    fed, due = sorted(ledger, key=itemgetter(0)), sorted(steps, key=itemgetter(0))
     expect("the change feed has every change of each balance, in order", fed, due)
     found = {node.name: int(node.value or 0) for node in store.list(ACCOUNTS)}
     expect(f"the balances still add up to {total}", sum(found.values()), total)

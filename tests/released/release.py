@@ -77,4 +77,4 @@ def main(names: dict[str, Any]) -> None:
     code = subprocess.run([os.path.join(HERE, "build"), VERSION], check=False).returncode
     if code != 0:
         sys.exit(code)
-    lib.main(names)
+    lib.main(applicable(names))

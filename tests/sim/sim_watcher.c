@@ -129,7 +129,9 @@ static void s_write_wanted (dt_buffer_t *body, const s_watch_t *watch)
     msgpack_write_array (body, 3);
     msgpack_write_uint (body, wanted->id);
     msgpack_write_text (body, wanted->path);
-    msgpack_write_map (body, 5 + has_after + wanted->pieces);
+    msgpack_write_map (body, 6 + has_after + wanted->pieces);
+    msgpack_write_uint (body, 8); // moves: the watch keeps to its group, also above a mount point.
+    msgpack_write_bool (body, true);
     if (wanted->pieces) {
         msgpack_write_uint (body, 9);
         msgpack_write_bool (body, true);

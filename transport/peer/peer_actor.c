@@ -240,6 +240,9 @@ static peer_life_t s_on_link_part (peers_t *self, peer_link_t *peer, const peer_
         return life;
     }
     uint64_t nonce = peer_link_nonce (part);
+    if (part->kind == PEER_LINK_HELLO && s_taken (life)) {
+        peer->its_silence_ns = MS ((int64_t) (uint32_t) nonce);
+    }
     if (part->kind == PEER_LINK_PROBE && life != PEER_LIFE_CLAIMED && peer->open) {
         peer->answer = nonce;
     }

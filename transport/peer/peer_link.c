@@ -81,7 +81,8 @@ bool peer_link_is_proven (peer_link_t *self, uint64_t who, uint64_t boot_id, int
 bool peer_link_silent (const peer_link_t *self, int64_t now_ns)
 {
     int64_t since_ns = self->heard_ns != 0 ? self->heard_ns : self->made_ns;
-    return now_ns - since_ns >= self->links->silent_after_ns;
+    return now_ns - since_ns >= self->links->silent_after_ns &&
+           now_ns - since_ns >= self->its_silence_ns;
 }
 
 uint64_t peer_link_dropped (const peer_link_t *self)
@@ -200,7 +201,7 @@ static void s_pack_link_parts (peer_link_t *self, dt_buffer_t *frame, int64_t no
         peer_moves_pack (self, frame, now_ns);
     }
     if (self->hello_due) {
-        peer_link_write (frame, PEER_LINK_HELLO, 0);
+        peer_link_write (frame, PEER_LINK_HELLO, (uint64_t) (self->links->silent_after_ns / MS (1)));
         self->hello_due = false;
     }
     if (peer_identity_probe_due (&self->identity, now_ns)) {

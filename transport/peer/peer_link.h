@@ -91,6 +91,7 @@ typedef struct {
     peer_queue_t queue;                         //
     dt_buffer_t frames[PEER_CHANNELS];          // packed, waiting to be taken by the port
     size_t packed[PEER_CHANNELS];               // messages in them
+    int64_t its_silence_ns;                     // Its own setting, by which it times its hellos.
     bool hello_due;                             //
     uint64_t answer;                            // nonce to be answered; 0: none
     uint64_t epoch;                             // of our link
