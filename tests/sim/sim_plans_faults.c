@@ -86,6 +86,24 @@ static void s_lose (sim_plans_t *self, uint32_t node_id)
     self->totals->cluster.faults[SIM_CLUSTER_FAULT_lose_machine]++;
 }
 
+// Until a node has reported, only the members of its groups vouch for it. If the last of those that the
+// catalog trusts is lost, the node stays outside, and this operator does not replace it.
+static bool s_may_vouch_alone (const sim_plans_t *self, uint32_t node_id)
+{
+    for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
+        const sim_nodes_t members = self->groups[i].founders;
+        sim_nodes_t reported = 0;
+        for (size_t at = 0; at < self->newest.nodes_count; at++) {
+            const cluster_node_t *node = &self->newest.nodes[at];
+            reported |= node->version[0] ? sim_nodes_of (node->id) : 0;
+        }
+        if ((members & ~reported) != 0 && (members & reported) == sim_nodes_of (node_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void sim_plans_lose_any (sim_plans_t *self)
 {
     uint32_t id = sim_plans_aim (self);
@@ -93,6 +111,7 @@ void sim_plans_lose_any (sim_plans_t *self)
     const sim_plans_group_t *catalog = sim_plans_catalog_group (self);
     if (id != 0 && catalog && self->cluster->nodes_count < SIM_CLUSTER_NODES_MAX &&
         !self->cluster->nodes[id - 1].lost && s_data_survives (self, id) &&
+        !s_may_vouch_alone (self, id) &&
         s_group_survives (catalog, sim_plans_lost (self) | sim_nodes_of (id))) {
         s_lose (self, id);
     }
