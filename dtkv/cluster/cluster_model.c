@@ -33,7 +33,6 @@ static cluster_obstacle_t s_obstacle (const cluster_node_t *node, const cluster_
     if (!s_is_active (node, goal)) {
         return CLUSTER_OBSTACLE_UNFIT;
     }
-    // An older release does not answer the reconciler, so it may look as if it were down.
     if (node->version[0] == 0) {
         return CLUSTER_OBSTACLE_RELEASE;
     }

@@ -143,7 +143,7 @@ START_TEST (plans_wait_for_a_node_that_cannot_take_replicas)
     EXPECT (GOAL (ADD, .node = 4), WAIT, "", "node 4 cannot take replicas because it is down");
     EXPECT (GOAL (ADD, .node = 4, .flags = CLUSTER_PLAN_EMPTY), OK, "", "");
     s_node (4)->version[0] = 0;
-    EXPECT (GOAL (DRAIN, .node = 3), WAIT, "", "older release");
+    EXPECT (GOAL (DRAIN, .node = 3), WAIT, "", "never reported");
 }
 END_TEST
 

@@ -265,7 +265,9 @@ def _settings(dtd: str, old_defaults: dict[str, str] | None = None) -> Iterable[
 
 def of_protocol(source: str) -> Iterable[str]:
     """Numbers and names, as the document tells them; other tests hold the programs to that."""
-    pages = (Path(source, f"docs/{name}.md") for name in ("internals/PROTOCOL", "reference/OPERATIONS"))
+    pages = (
+        Path(source, f"docs/{name}.md") for name in ("internals/PROTOCOL", "reference/OPERATIONS")
+    )
     text = "".join(page.read_text(encoding="utf-8") for page in pages)
     tables = re.findall(r"^(\|.*\|)\n\|[-|]+\|\n((?:\|.*\|\n)+)", text, re.M)
     for head, rows in tables:
