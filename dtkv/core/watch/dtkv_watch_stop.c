@@ -173,7 +173,7 @@ static void s_judge_departure (dtkv_watches_t *self, watch_t *watch, const dtkv_
         return;
     }
     if (holder) {
-        const uint64_t skipped = dt_planted (DT_PLANTED_WATCH_DEPARTURE_SKIPS) ? 8 : 0;
+        const uint64_t skipped = dt_planted (DT_PLANTED_WATCH_DEPARTURE_SKIPS) ? 1 << 28 : 0;
         // A search for the watched path would miss the target if the path has moved on from there.
         const bool is_watched = holder->is_top && holder->path.bytes == top.bytes;
         s_set (&news, top, is_watched ? moved->peer : moved->group, moved->index + skipped);
