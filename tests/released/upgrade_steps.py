@@ -14,7 +14,7 @@ CREATE_IN_TESTS = """\
             has_data = os.path.isdir(self.data_dir) and set(os.listdir(self.data_dir)) - {"lost+found"}
             is_founder = given.get("members") and given.get("join") != "yes"
             if is_founder and not has_data and not hasattr(self, "has_started"):
-                run([*self.workspace.node_prefix, dtd, "--create", "--data-dir", self.data_dir])
+                run([*self.workspace.node_prefix, self.workspace.program("dtd"), "--create", "--data-dir", self.data_dir])
             if "cluster_key" in given and not {"insecure", "initial_admin"} & set(given):
                 arguments += ["--insecure", "yes"]
         self.has_started = True
