@@ -95,6 +95,9 @@ def test_a_rejoin_says_that_it_waits_for_the_catalog(workspace):
     )
     lose_disk(two)
     lose_disk(three)
+    until(
+        lambda: cluster.status(1).get("leader") == 0, "node 1 notices that the group has no quorum"
+    )
     one.ctl("group", "revive", "--all", "--yes", "--timeout", "30s")
     two.start()
     for node in one, two:
