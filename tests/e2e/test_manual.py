@@ -360,7 +360,8 @@ def test_quotas(workspace):
     with Page(workspace, "operate/QUOTAS.md") as page:
         node_with_rules(page)
         page.shell("dtctl key new shop.key --cluster cluster.key")
-        page.before("admin.sock", "dtctl limit set admin connections 10")
+        lead = "dtctl transfer-leader 1" if manual.IN_ZONES else "true"
+        page.before("admin.sock", f"{lead} && dtctl limit set admin connections 10")
         if manual.IN_ZONES:
             page.before("usage shop", "dtctl usage shop | grep 'node 3'")
             page.leave_to("e2e/test_manual.py", "usage shop")  # The page shows a single node.
