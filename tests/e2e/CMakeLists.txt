@@ -220,9 +220,9 @@ endfunction ()
 function (sharded_test name)
     sharded_run (${name} sharded.py test_${name}.py ${CMAKE_BINARY_DIR} ${ARGN})
 endfunction ()
-foreach (name dtctl_typed import_export)
-    sharded_test (${name})
-endforeach ()
+# These save a snapshot file, which a sharded tree refuses.
+sharded_test (dtctl_typed --except test_an_unset_variable_widens_no_removal_and_drops_no_condition)
+sharded_test (import_export --except test_a_file_that_is_overwritten_keeps_its_acl)
 sharded_test (types test_a_restore_unmasks_nothing test_the_page_learns_which_messages_of_a_feed_are_secret)
 sharded_test (queues_http --except
     test_metrics_count_unfinished_messages_in_a_mounted_group # It places its own mount point.
