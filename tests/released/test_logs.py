@@ -69,7 +69,7 @@ def test_the_sharded_cluster_opens_whole_while_a_node_is_dead(workspace):
         for number in 2, 3:
             cluster.nodes[number].start(wait=False)
         for group in logs.LASTING:
-            cluster.ctl("--group", group, "ls", timeout="30s")
+            cluster.nodes[2].ctl("--group", group, "--timeout", "30s", "ls")
             endpoint = cluster.service[2]
             check_equal(logs.keys(endpoint, group), told["keys"][group], f"the keys of {group}")
             state = cluster.nodes[2].ctl("--group", group, "status", "-o", "json").record()
