@@ -33,6 +33,7 @@ foreach (version IN LISTS versions)
 endforeach ()
 released_test (surface ${last})
 dt_program (replay_log SOURCES replay_log.c LINK dt_node)
+target_link_options (replay_log PRIVATE -Wl,--wrap=dtkv_config_read)
 add_dependencies (e2e_programs replay_log)
 
 add_test (NAME released_build_${last} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build ${last})

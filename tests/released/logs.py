@@ -5,6 +5,7 @@ usage: DT_RELEASE=VERSION logs.py
 Writes logs-VERSION.tar.xz, which test_logs.py reads:
 
     node1/ to node3/   three nodes that were killed before their first snapshot
+    revived/           only of 0.4.0: node 1 again, after its groups were revived without the others
     queue/             the data of an application that embeds a node, with a snapshot
     told.json          digests by group and position in the log, and a hash of each group's keys
 
@@ -12,15 +13,17 @@ The nodes' addresses are unix sockets in the working directory, so copies of the
 """
 
 import contextlib
+import glob
 import hashlib
 import json
 import os
+import shutil
 from typing import Any
 
 import release
 import logs_edges
 import mixture
-from contents import GROUPS, TOLD_OTHERWISE, Contents
+from contents import GROUPS, TOLD_OTHERWISE, Contents, admin_socket
 from lib import Cluster, Workspace, check_equal, run, until
 from operation_names import Op
 from test_import_export import source_tree
@@ -115,6 +118,23 @@ def _mix(recorder: Recorder, writer: mixture.Writer) -> None:
             recorder.note(str(MIXED))
 
 
+def _revive(cluster: Cluster, session: int) -> dict[str, dict[int, int]]:
+    """Before level 12, sessions outlast a revival. Node 1 keeps its directory as it was."""
+    node, recorder = cluster.nodes[1], Recorder(cluster)
+    node.data_dir = shutil.copytree(
+        node.data_dir, "revived", ignore=shutil.ignore_patterns("*.sock")
+    )
+    node.start(wait=False)
+    revive = [cluster.workspace.program("dtctl"), "-e", admin_socket(node), "group", "revive"]
+    until(lambda: run([*revive, "--all", "--yes"], code=None).code == 0, "they are revived", 120)
+    with contextlib.closing(dongting.Client(node.endpoint, timeout=20)) as client:
+        numbered = client.send(Op.PUT, ["edge.numbered", "1"], {1: 1, 2: session, 3: 1})
+        check_equal(client.wait(numbered).code, 0, "the code of a write in the old session")
+    recorder.note("1")
+    node.kill()
+    return recorder.digests
+
+
 def _write_cluster(workspace: Workspace) -> dict[str, Any]:
     cluster = LocalCluster(workspace).start()
     recorder, writer = Recorder(cluster), mixture.Writer(1)
@@ -127,13 +147,18 @@ def _write_cluster(workspace: Workspace) -> dict[str, Any]:
         cluster.ctl("apply", workspace.file(name, text), "--to", name.replace(".", "-"))
     for group in RESERVED:
         cluster.ctl("--group", group, "put", "a", "old")
-    Contents(cluster.nodes[1], cluster.endpoints).fill()
+    contents = Contents(cluster.nodes[1], cluster.endpoints)
+    contents.fill()
     _mix(recorder, writer)  # Now there are access rules.
     check_equal(writer.done[Op.TAKE] > 0, release.since("0.3.0"), "queues were used")
+    if release.VERSION == "0.4.0":
+        logs_edges.fire_timers(cluster)
     told = {"keys": {group: keys("ipc://service1", group) for group in LASTING}}
     recorder.note(*LASTING)
     for node in cluster.nodes.values():
         node.kill()
+    if release.VERSION == "0.4.0":
+        told["revived"] = _revive(cluster, int(contents.session))
     return {**told, "digests": recorder.digests}
 
 
@@ -148,7 +173,7 @@ def main() -> None:
             until(lambda: os.listdir("queue/groups/1/snapshots"), "the state is saved")
             node.kill()
             flags = ("--sparse", "--owner=0", "--group=0", "--exclude=reserve", "--exclude=*.sock")
-            names = ("node1", "node2", "node3", "queue", "told.json")
+            names = ("node1", "node2", "node3", *glob.glob("revived"), "queue", "told.json")
             run(["tar", "-cf", PATH, "-I", "xz -9", *flags, *names], wait_s=300)
         failed = False
     finally:

@@ -2,11 +2,13 @@
 
 import contextlib
 import json
+import time
 from collections.abc import Iterator
 from typing import Any
 
 import release
-from lib import Cluster
+from contents import admin_socket
+from lib import Cluster, until
 from operation_names import Op
 
 import dongting_client as dongting
@@ -98,6 +100,17 @@ def _restore_types(cluster: Cluster) -> None:
     cluster.ctl("snapshot", "save", "edge.snapshot")
     cluster.ctl(*apply, stdin=json.dumps({"a": {"n": 1, **many}, "c": many, "d": many}).encode())
     cluster.ctl("snapshot", "restore", "edge.snapshot", "edge-restored", "--yes")
+
+
+def fire_timers(cluster: Cluster) -> None:
+    """Before level 12, principals take no turns when many timers are due. It needs access rules."""
+    due_ms = int(time.time() * 1000) + 20000
+    for writer, endpoint in enumerate((cluster.service[1], admin_socket(cluster.nodes[1]))):
+        with contextlib.closing(dongting.Client(endpoint, timeout=20)) as client:
+            for number in range(400):
+                name = f"{writer}-{number}"
+                client.call(Op.TIMER_SET, ["edge.topic", name, [[name]], 0, due_ms])
+    until(lambda: len(cluster.ctl("read", "edge.topic").lines) == 800, "they fire", 60, 1)
 
 
 def steps(cluster: Cluster) -> Iterator[None]:

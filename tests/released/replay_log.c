@@ -35,21 +35,23 @@ static const struct {
                FLAG (splices_types), FLAG (has_timer_turns), FLAG (has_many_rates),
                FLAG (carries_marks), FLAG (has_level_13)};
 
-static void s_force (dt_machine_t *machine, const dt_entry_t *entry, const char *flag)
-{
-    size_t at = 0;
-    while (strcmp (s_flags[at].name, flag) != 0) {
-        at++;
-        dt_assert (at < sizeof s_flags / sizeof *s_flags);
-    }
-    dtkv_agreed_t agreed;
-    const bool is_read = dtkv_config_read (entry, &agreed);
-    dt_assert (is_read);
-    *((bool *) ((char *) &agreed + s_flags[at].offset)) = true;
-    dtkv_store_agree (dtkv_machine_store (machine), &agreed);
-}
+static const char *s_forced;
 
-static int s_replay (log_store_t *log, dt_machine_t *machine, const char *flag)
+// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the names of the linker's --wrap
+bool __real_dtkv_config_read (const dt_entry_t *entry, dtkv_agreed_t *agreed);
+bool __wrap_dtkv_config_read (const dt_entry_t *entry, dtkv_agreed_t *agreed);
+
+bool __wrap_dtkv_config_read (const dt_entry_t *entry, dtkv_agreed_t *agreed)
+{
+    const bool is_read = __real_dtkv_config_read (entry, agreed);
+    for (size_t at = 0; s_forced && at < sizeof s_flags / sizeof *s_flags; at++) {
+        *((bool *) ((char *) agreed + s_flags[at].offset)) |= !strcmp (s_flags[at].name, s_forced);
+    }
+    return is_read;
+}
+// NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp)
+
+static int s_replay (log_store_t *log, dt_machine_t *machine)
 {
     dt_buffer_t reply = {0};
     int rc = 0;
@@ -61,9 +63,6 @@ static int s_replay (log_store_t *log, dt_machine_t *machine, const char *flag)
             memcpy (&entry, &batch->entries[i], sizeof entry);
             dt_buffer_clear (&reply);
             rc = machine->ops->apply (machine, &entry, &reply) == DT_MACHINE_STOP;
-            if (flag && entry.type == DT_ENTRY_CONFIG) {
-                s_force (machine, &entry, flag);
-            }
             printf ("%" PRIu64 " %" PRIu64 "\n", entry.index, machine->ops->digest (machine));
         }
         log_batch_unref (&batch);
@@ -75,6 +74,7 @@ static int s_replay (log_store_t *log, dt_machine_t *machine, const char *flag)
 int main (int argc, char **argv)
 {
     dt_assert (argc == 3 || argc == 4);
+    s_forced = argv[3];
     const uint32_t group = (uint32_t) strtoul (argv[2], NULL, 10);
     dt_env_t env;
     dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_WARN);
@@ -95,7 +95,7 @@ int main (int argc, char **argv)
     }
     dt_machine_t *machine = dtkv_machine_new (&(dtkv_store_options_t){
         .limits = DTKV_LIMITS_DEFAULT, .group_id = group, .history_bytes_max = HISTORY_BYTES});
-    rc = rc ? rc : s_replay (log, machine, argc == 4 ? argv[3] : NULL);
+    rc = rc ? rc : s_replay (log, machine);
     machine->ops->destroy (machine);
     log_store_close (&log);
     vfs_posix_destroy (&vfs);

@@ -17,7 +17,7 @@ FLAGS = {
     "0.1.0": "quotas large_removals reply_shares",
     "0.2.0": "large_removals reply_shares",
     "0.3.0": "wall_timers has_level_11",
-    "0.4.0": "splices_types carries_marks has_many_rates",
+    "0.4.0": "splices_types carries_marks has_many_rates has_timer_turns voids_sessions",
     "0.5.0": "has_level_13",
     "0.6.0": "has_level_13",
 }
@@ -30,24 +30,25 @@ def _unpacked(workspace: Workspace) -> Iterator[dict[str, Any]]:
         yield json.loads(pathlib.Path("told.json").read_text("ascii"))
 
 
-def _differing(workspace: Workspace, told: dict[str, Any], *flag: str) -> dict[str, int]:
-    """For each group whose replay differs from the release's, the first known position at which it does."""
-    differing = {}
-    for group, digests in told["digests"].items():
-        ran = run([workspace.program("tests/released/replay_log"), "node1", group, *flag])
-        found = dict(map(str.split, ran.lines))
-        wrong = [int(at) for at, digest in digests.items() if int(found[at]) != digest]
-        if wrong:
-            differing[group] = min(wrong)
-    return differing
+def _differing(workspace: Workspace, told: dict[str, Any], *flag: str) -> Iterator[str]:
+    """For each log whose replay differs from the release's, the first known position at which it does."""
+    for node, groups in ("node1", told["digests"]), ("revived", told.get("revived", {})):
+        for group, digests in groups.items():
+            ran = run([workspace.program("tests/released/replay_log"), node, group, *flag])
+            found = dict(map(str.split, ran.lines))
+            wrong = [int(at) for at, digest in digests.items() if int(found[at]) != digest]
+            if wrong:
+                yield f"{node}, group {group}, index {min(wrong)}"
 
 
 def test_the_logs_replay_to_the_released_digests_and_need_the_old_branches(workspace):
     with _unpacked(workspace) as told:
         check(sum(map(len, told["digests"].values())) > 90, "there are many digests")
-        check_equal(_differing(workspace, told), {}, "where the replay differs")
+        check_equal(list(_differing(workspace, told)), [], "where the replay differs")
         for flag in FLAGS[release.VERSION].split():
-            check(_differing(workspace, told, flag), f"the logs notice if {flag} is always set")
+            check(
+                any(_differing(workspace, told, flag)), f"the logs notice if {flag} is always set"
+            )
 
 
 def _check_applied_files(workspace: Workspace, cluster: logs.LocalCluster) -> None:
