@@ -30,7 +30,7 @@ typedef enum {
     CLUSTER_OBSTACLE_DISK_SPACE, // Its disk is not full, but the group would fill it.
     CLUSTER_OBSTACLE_DISK,
     CLUSTER_OBSTACLE_RELEASE,
-    CLUSTER_OBSTACLE_UNREACHABLE, // It was downgraded, or has only just gone down.
+    CLUSTER_OBSTACLE_UNREACHABLE, // It is cut off, or has only just gone down.
     CLUSTER_OBSTACLE_DOWN,
 } cluster_obstacle_t;
 

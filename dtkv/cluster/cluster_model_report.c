@@ -50,8 +50,7 @@ void cluster_model_report_obstacle (cluster_model_t *self, cluster_verdict_t ver
     static const char *const causes[] = {
         [CLUSTER_OBSTACLE_DISK] = "its disk is full; free some space on it",
         [CLUSTER_OBSTACLE_RELEASE] = "it has never reported; start it, or replace it",
-        [CLUSTER_OBSTACLE_UNREACHABLE] = ("it does not answer the reconciler; upgrade it if it was "
-                                          "downgraded, or else check the network"),
+        [CLUSTER_OBSTACLE_UNREACHABLE] = "it does not answer the reconciler; check the network",
         [CLUSTER_OBSTACLE_DOWN] = "it is down; start it, or cancel the plan if it is gone for good",
     };
     dt_assert (obstacle > CLUSTER_OBSTACLE_UNFIT);

@@ -10,6 +10,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "dtkv/node/node_fibers.h"
 #include "dtkv/node/node_local.h"
@@ -317,7 +318,7 @@ static const char *s_explain (int code)
     case DT_ERR_NOT_FOUND:
         return "no group of this node has a member with this id";
     case DT_ERR_UNKNOWN_OPERATION:
-        return "the called node is older than 0.6.0, and takes no RPC from other nodes";
+        return "the called node " DT_TOO_OLD;
     case DT_ERR_DENIED:
         return "the called node does not know this node as a member of one of its groups";
     case DT_ERR_TIMEOUT:

@@ -147,22 +147,8 @@ int reconciler_calls_read (reconciler_calls_t *self)
         }
     }
     const cluster_group_t *group = reconciler_find_group (s_view (self), self->group_id);
-    const cluster_node_t *leader = cluster_catalog_node (s_view (self), group ? group->leader : 0);
-    if (leader && !leader->version[0]) {
-        reconciler_format (self->why, sizeof self->why,
-                           "group %u is led by node %u, which runs an older version; upgrade that "
-                           "node, or use dtctl transfer-leader",
-                           self->group_id, leader->id);
-    } else if (leader && leader->is_unreachable) {
-        reconciler_format (
-            self->why, sizeof self->why,
-            "group %u has no leader that answers; if node %u was downgraded, upgrade "
-            "it, or use dtctl transfer-leader",
-            self->group_id, leader->id);
-    } else {
-        reconciler_format (self->why, sizeof self->why, "group %u %s", self->group_id,
-                           group ? "has no leader that answers" : "has been removed");
-    }
+    reconciler_format (self->why, sizeof self->why, "group %u %s", self->group_id,
+                       group ? "has no leader that answers" : "has been removed");
     return group ? DT_ERR_NO_QUORUM : DT_ERR_NOT_FOUND;
 }
 

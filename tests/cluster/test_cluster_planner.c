@@ -138,7 +138,7 @@ START_TEST (plans_wait_for_a_node_that_cannot_take_replicas)
     s_node (4)->is_disk_full = true;
     EXPECT (GOAL (REPLACE, .node = 3, .successor = 4), WAIT, "", "its disk is full");
     s_node (4)->is_unreachable = true;
-    EXPECT (GOAL (DRAIN, .node = 3, .flags = CLUSTER_PLAN_SHRINK), WAIT, "", "was downgraded");
+    EXPECT (GOAL (DRAIN, .node = 3, .flags = CLUSTER_PLAN_SHRINK), WAIT, "", "check the network");
     s_node (4)->is_up = false;
     EXPECT (GOAL (ADD, .node = 4), WAIT, "", "node 4 cannot take replicas because it is down");
     EXPECT (GOAL (ADD, .node = 4, .flags = CLUSTER_PLAN_EMPTY), OK, "", "");

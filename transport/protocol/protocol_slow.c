@@ -20,7 +20,7 @@ static void s_stages (msgpack_codec_t codec, protocol_stages_t *self)
         msgpack_codec_u64 (codec, &self->abandoned_us);
         msgpack_codec_bool (codec, &self->is_unwritten);
     } else {
-        // Version 0.2.0 does not say why a request waited. One that was never agreed on was not
+        // The short form does not say why a request waited. One that was never agreed on was not
         // being applied, though.
         self->leaderless_us = 0;
         self->abandoned_us = self->agreed_us == 0 ? self->answered_us : 0;

@@ -20,7 +20,7 @@
 
 #define NOW UINT64_MAX
 
-// Which stay a ticket asks for. Release 0.4.0 shares the first two numbers, and refuses the later ones.
+// Which stay a ticket asks for.
 typedef enum {
     WAY_LAST = 1,    // The group's last one. Clients know this number, and the next.
     WAY_CREATED = 3, // It began in order to be mounted.
@@ -131,17 +131,10 @@ static int s_read_ticket (s_search_t *self)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         *numbers[i] = msgpack_cursor_uint (&cursor);
     }
-    if (!msgpack_cursor_finished (&cursor) || ticket->way > WAY_OUTER) {
-        return DTKV_CLIENT_REQ_ERROR;
-    }
-    const bool is_shared = (ticket->way == WAY_LAST || ticket->way == WAY_CREATED) &&
-                           ticket->from.kind == CUT_TIME && ticket->to.kind == CUT_TIME;
-    return is_shared || ticket->way >= WAY_BACK
-               ? 0
-               : dtkv_refuse (
-                     self->view->why, PROTOCOL_REASON_BEFORE_MOVE,
-                     "the subtree has changed groups since then, and one of them is led by "
-                     "an older node; finish the upgrade first");
+    const bool is_by_time = (ticket->way == WAY_LAST || ticket->way == WAY_CREATED) &&
+                            ticket->from.kind == CUT_TIME && ticket->to.kind == CUT_TIME;
+    const bool is_known = is_by_time || (ticket->way >= WAY_BACK && ticket->way <= WAY_OUTER);
+    return msgpack_cursor_finished (&cursor) && is_known ? 0 : DTKV_CLIENT_REQ_ERROR;
 }
 
 static s_cut_t s_by_time (s_cut_t cut)

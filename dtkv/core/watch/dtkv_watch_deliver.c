@@ -1,6 +1,6 @@
 // What is sent to streams: matching and pushes.
 //
-// A stream normally pauses only between log entries, because the C client of version 0.2.0 does not
+// A stream normally pauses only between log entries, because a client need not
 // acknowledge a part of an entry. A watch with the option `pieces` may also pause within an entry.
 // The rest of the entry then waits in the history, like any other unsent change.
 //

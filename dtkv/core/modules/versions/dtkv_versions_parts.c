@@ -9,10 +9,8 @@
 
 int dtkv_versions_refuse_parts (dt_buffer_t *why)
 {
-    return dtkv_refuse (
-        why, DTKV_MOUNT_POINT,
-        "parts of this subtree are in other groups; use a client that is newer than "
-        "0.3.0, and do not name a group");
+    return dtkv_refuse (why, DTKV_MOUNT_POINT,
+                        "parts of this subtree are in other groups, so do not name a group");
 }
 
 void dtkv_versions_refer (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *reply)
