@@ -40,14 +40,14 @@ set (Python3_EXECUTABLE /usr/bin/python3)
 
 # dt_new_seeds (name count file [function...])
 # Have the part `seeds` run an end-to-end test so many times, each with a new seed (lib.seed). The first
-# run belongs to the part `new-seeds`.
+# run belongs to the part `stress`.
 function (dt_new_seeds name count file)
     foreach (run RANGE 1 ${count})
         add_test (NAME ${name}_new_seed_${run}
                   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${CMAKE_BINARY_DIR} ${ARGN})
         set_tests_properties (${name}_new_seed_${run} PROPERTIES LABELS "e2e;seeds" ENVIRONMENT DT_SEED=new SKIP_RETURN_CODE 77)
     endforeach ()
-    set_tests_properties (${name}_new_seed_1 PROPERTIES LABELS "e2e;new-seeds")
+    set_tests_properties (${name}_new_seed_1 PROPERTIES LABELS "e2e;stress")
 endfunction ()
 
 # Tests follow the folders; tests/<folder>/CMakeLists.txt lists what that folder is tested by.

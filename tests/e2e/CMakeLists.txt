@@ -194,12 +194,13 @@ foreach (script IN LISTS scripts ITEMS bench-cross bench-greedy bench-zmq-api) #
     set_tests_properties (script_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endforeach ()
 
-# The same commands go to a plain node and to a sharded one. The long form uses new seeds.
+# The same commands go to a plain node and to a sharded one. The last two use new seeds.
 set (twins ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/twins.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_twins COMMAND ${twins} --stories --seed 0 --count 6)
-add_test (NAME twins_new_seeds COMMAND ${twins} --seconds 900)
-set_tests_properties (e2e_twins PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 COST 100)
-set_tests_properties (twins_new_seeds PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 COST 900)
+add_test (NAME twins_new_seeds COMMAND ${twins} --seconds 120)
+add_test (NAME twins_long COMMAND ${twins} --seconds 900)
+set_tests_properties (e2e_twins twins_new_seeds PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 COST 120)
+set_tests_properties (twins_long PROPERTIES LABELS "e2e;seeds" SKIP_RETURN_CODE 77 COST 900)
 
 foreach (name e2e_nested_past nested_past_long)
     add_test (NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B
@@ -309,12 +310,15 @@ dt_schedule ("^e2e_(apply|dtctl|dtctl_topics|types)$" COST 15)
 dt_schedule ("^script_bench" LABEL benchmarks ALONE ON_DISK)
 dt_schedule ("^e2e_(alarms|app_hosts|consumers_java|metrics_promtool|http_examples|zmq_languages)$" LABEL peers)
 dt_schedule ("^e2e_(debian|package|prepare_hosts)$" LABEL packages ON_DISK)
+dt_schedule ("^e2e_presets$" LABEL packages)
+dt_schedule ("^e2e_(greedy|memory_cap.*)$" LABEL stress)
 dt_schedule ("^e2e_page" LABEL browser)
 dt_schedule ("^e2e_(damaged_disk|kv|power_cut|salvage|stalled_disk|topics_large)$" ON_DISK)
 dt_schedule ("^e2e_(backup_moves_lost_target|catalog_absences|hidden_group_damage|plans_slow_move)$" COST 60)
-dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
+dt_schedule ("^e2e_(cluster|faults|groups|lock|move_subtree|revive|rules_unknown)$" COST 100)
+dt_schedule ("^e2e_(catalog|dtctl_nodes|founders|health|lineage|plans|rejoin|spread|worker_styles|workers)$" COST 60)
 dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|greedy|import_export|key_changes|page|power_cut)$" COST 30)
-dt_schedule ("^e2e_(quota|quota_mounts|rights|rules_unknown|salvage|security|start_stop)$" COST 30)
+dt_schedule ("^e2e_(quota|quota_mounts|rights|salvage|security|start_stop)$" COST 30)
 dt_schedule ("^e2e_(applications|lin|replicas)$" COST 100 BUSY) # these must reach a certain load
 
 # test_shards.py builds this itself. The target tells the linters how it is compiled.
