@@ -174,6 +174,9 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
         msgpack_write_nil (reply);
         return refusal;
     }
+    if (self->disk) {
+        session_disk_note_query (self->disk);
+    }
     size_t at = s_answer_begin (reply);
     int answer = self->inner->ops->query (self->inner, number, payload.data, payload.bytes, reply);
     int code = s_answer_end (reply, at, answer);

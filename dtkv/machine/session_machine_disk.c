@@ -47,6 +47,7 @@ struct session_disk {
     dt_buffer_t directory; // Its absolute path, with a terminating zero.
     uint64_t committed;    // The index in the token that the files have; or 0.
     bool is_open;          // The application's `close` is due.
+    bool is_commit_last;   // It has been neither opened nor queried since its last commit.
 };
 
 static const char s_part[] = "machine";
@@ -124,7 +125,7 @@ static int s_commit (dt_machine_t *machine)
     }
     dt_assert (disk->is_open);
     dt_assert (index >= disk->committed);
-    if (index == disk->committed) {
+    if (index == disk->committed && disk->is_commit_last) {
         return 0;
     }
     if (!s_write_token (self, &token)) {
@@ -136,8 +137,14 @@ static int s_commit (dt_machine_t *machine)
         return s_fail (self, "commit", dt_machine_failure ());
     }
     disk->committed = index;
+    disk->is_commit_last = true;
     rc = machine_files_finish (&disk->files);
     return rc ? s_fail (self, "commit", dt_error_text (rc)) : 0;
+}
+
+void session_disk_note_query (session_disk_t *disk)
+{
+    disk->is_commit_last = false;
 }
 
 static void s_close (dt_machine_t *machine)
@@ -160,6 +167,7 @@ static int s_open_files (session_machine_t *self, dt_buffer_t *token)
     }
     disk->is_open = true;
     disk->committed = 0;
+    disk->is_commit_last = false;
     if (disk->hooks.open (self->inner, s_directory (disk), token) != 0) {
         return s_fail (self, "open", dt_machine_failure ());
     }

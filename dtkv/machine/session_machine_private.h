@@ -41,6 +41,9 @@ void session_machine_adopt (session_machine_t *self, dtkv_store_t *store);
 int session_disk_clear (session_machine_t *self);
 void session_disk_destroy (session_machine_t *self);
 
+// A query may leave a transaction open, so the next snapshot needs a commit even without new entries.
+void session_disk_note_query (session_disk_t *disk);
+
 void session_restore_deinit (session_restore_t *self);
 
 // As dt_machine_ops_t has them.

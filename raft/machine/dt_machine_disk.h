@@ -6,8 +6,9 @@
 // wait for a commit, because the log is durable.
 //
 // The rules of dt_machine.h apply, except that equal states need not give equal snapshots. Each
-// snapshot begins right after a commit. Each restore begins right after `open` in an empty
-// directory, so it need not be atomic. docs/use/DATABASE.md walks through an example.
+// snapshot begins right after a commit, even if there were only queries since the one before. Each
+// restore begins right after `open` in an empty directory, so it need not be atomic.
+// docs/use/DATABASE.md walks through an example.
 
 #ifndef DT_MACHINE_DISK_H
 #define DT_MACHINE_DISK_H

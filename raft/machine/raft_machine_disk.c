@@ -14,6 +14,18 @@ void raft_machine_open (raft_machine_host_t *self, machine_open_t *open)
     actor_answer (self->actor, self->snapshot, &open->message);
 }
 
+void raft_machine_commit (raft_machine_host_t *self)
+{
+    const int rc = self->disk->commit (self->machine);
+    self->commit_ns = rc == DT_ERR_BUSY ? self->env->now_ns (self->env) + COMMIT_NS : FIBER_FOREVER;
+    if (rc == 0) {
+        self->committed = self->applied;
+    } else if (rc != DT_ERR_BUSY) {
+        self->stopped = true;
+        raft_machine_tell_applied (self, true);
+    }
+}
+
 void raft_machine_commit_if_due (raft_machine_host_t *self)
 {
     if (self->stopped || self->committed == self->applied) {
@@ -25,16 +37,8 @@ void raft_machine_commit_if_due (raft_machine_host_t *self)
         // A new replica must not seem to have caught up if it cannot commit at all.
         self->commit_ns = self->committed == 0 ? now_ns : now_ns + COMMIT_NS;
     }
-    if (now_ns < self->commit_ns) {
-        return;
-    }
-    const int rc = self->disk->commit (self->machine);
-    self->commit_ns = rc == DT_ERR_BUSY ? now_ns + COMMIT_NS : FIBER_FOREVER;
-    if (rc == 0) {
-        self->committed = self->applied;
-    } else if (rc != DT_ERR_BUSY) {
-        self->stopped = true;
-        raft_machine_tell_applied (self, true);
+    if (now_ns >= self->commit_ns) {
+        raft_machine_commit (self);
     }
 }
 

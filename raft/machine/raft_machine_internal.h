@@ -151,6 +151,7 @@ void raft_machine_adopt_state (raft_machine_host_t *self);
 // For a machine on disk. The first takes the message. Call the second between entries and at
 // self->commit_ns, and the third as the actor's last action.
 void raft_machine_open (raft_machine_host_t *self, machine_open_t *open);
+void raft_machine_commit (raft_machine_host_t *self);
 void raft_machine_commit_if_due (raft_machine_host_t *self);
 void raft_machine_close (raft_machine_host_t *self);
 

@@ -35,9 +35,9 @@ void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t 
         raft_machine_snapshot_end (self);
         self->ends_overtaken++;
     }
-    if (self->disk) { // If this commit fails, the group stops before anybody asks for a digest.
-        self->commit_ns = INT64_MIN;
-        raft_machine_commit_if_due (self);
+    // If this commit fails, the group stops before anybody asks for a digest.
+    if (self->disk && !self->stopped) {
+        raft_machine_commit (self);
     }
     if (self->stopped) {
         actor_message_t *message = &snapshot->message; // the group hears that it has failed

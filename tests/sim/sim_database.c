@@ -31,6 +31,7 @@ typedef struct {
     uint64_t saved, saved_bytes; // The count that the snapshot shows, and how much of it was read.
     dt_buffer_t restored;
     bool is_restoring;
+    bool is_commit_last; // Nothing was opened, applied or asked after the last commit.
 } s_database_t;
 
 sim_databases_t sim_databases;
@@ -88,6 +89,7 @@ static int s_open (dt_machine_t *machine, const char *directory, dt_buffer_t *to
     s_expect (!self->directory, "a machine is opened twice");
     self->directory = strstr (directory, strstr (directory, "groups/") ? "groups/" : "scratch/");
     self->count = self->commits = 0;
+    self->is_commit_last = false;
     s_record_t *record = dt_zalloc (1, sizeof *record);
     s_expect (s_access (self, "half", VFS_READ, record, 1) != 0, "half of a restore is opened");
     int rc = s_fails_at (self, SIM_DATABASE_OPEN) ? -1 : 0;
@@ -131,6 +133,7 @@ static int s_commit (dt_machine_t *machine, const uint8_t *token, size_t bytes)
     rc =
         rc ? rc : s_access (self, self->commits % 2 ? "1" : "0", VFS_WRITE, record, sizeof *record);
     free (record);
+    self->is_commit_last = true;
     self->count = self->committed = rc == 0 ? self->count : self->committed;
     return rc;
 }
@@ -148,7 +151,9 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
                     size_t bytes, dt_buffer_t *reply)
 {
     (void) operation, (void) payload, (void) bytes;
-    dt_buffer_write (reply, &s_usable (machine)->count, 8);
+    s_database_t *self = s_usable (machine);
+    self->is_commit_last = false;
+    dt_buffer_write (reply, &self->count, 8);
     return 0;
 }
 
@@ -169,7 +174,7 @@ static uint64_t s_digest (const dt_machine_t *machine)
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *machine)
 {
     s_database_t *self = s_usable (machine);
-    s_expect (self->count == self->committed, "a snapshot begins without a commit");
+    s_expect (self->is_commit_last, "a snapshot begins without a commit");
     self->saved = self->count;
     self->saved_bytes = 0;
     (void) s_fails_at (self, SIM_DATABASE_SAVE);
