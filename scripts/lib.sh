@@ -100,11 +100,9 @@ apart () {
     ) < /dev/null >> "$log" 2>&1 &
 }
 
-# conda_program NAME VERSION: print the path of a program that needs no other package. Unless it is in PATH, install it
-# from conda-forge into build/.
-conda_program () {
+# conda_install NAME VERSION: install a package that needs no other from conda-forge into build/NAME-VERSION.
+conda_install () {
     local place=$root/build/$1-$2
-    command -v "$1" || command -v "$place/bin/$1" && return
     if ! command -v micromamba > /dev/null; then
         complain "$1 is not installed; put $1 in PATH, or micromamba so that this script can install it"
         return 1
@@ -116,5 +114,10 @@ conda_program () {
         complain "micromamba could not install $1; its output is in ${place#"$root"/}.log"
         return 1
     fi
-    echo "$place/bin/$1"
+}
+
+# conda_program NAME VERSION: print the path of such a program. Unless it is in PATH, install it.
+conda_program () {
+    local program=$root/build/$1-$2/bin/$1
+    command -v "$1" || command -v "$program" || { conda_install "$1" "$2" && echo "$program"; }
 }

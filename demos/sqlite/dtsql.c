@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "script.h"
 #include "sql.h"
 
 enum { SETTINGS_MAX = 64, TIMEOUT_MS = 60000 };
@@ -30,7 +31,7 @@ static void s_run_command (dt_replica_t *replica, const char *line)
         s_set_member (replica, line + 5, DT_REPLICA_VOTER);
     } else if (!strncmp (line, ".remove ", 8)) {
         s_set_member (replica, line + 8, DT_REPLICA_REMOVED);
-    } else if (*line) {
+    } else {
         puts ("error: the commands are `.add ID=PEER,SERVICE` and `.remove ID`");
     }
 }
@@ -56,28 +57,17 @@ static void s_run_sql (dt_replica_t *replica, const char *sql, size_t bytes)
     free (reply.data);
 }
 
-static void *s_read_lines (void *replica)
+static void *s_read_input (void *replica)
 {
-    char *line = NULL;
-    size_t capacity = 0;
-    sqlite3_str *sql = sqlite3_str_new (NULL);
-    for (ssize_t bytes; (bytes = getline (&line, &capacity, stdin)) > 0; fflush (stdout)) {
-        if (sqlite3_str_length (sql) == 0 && strchr (".\r\n", *line)) {
-            line[strcspn (line, "\r\n")] = 0;
-            s_run_command (replica, line);
-            continue;
-        }
-        sqlite3_str_append (sql, line, (int) bytes);
-        if (sqlite3_str_value (sql) && sqlite3_complete (sqlite3_str_value (sql))) {
-            s_run_sql (replica, sqlite3_str_value (sql), (size_t) sqlite3_str_length (sql));
-            sqlite3_str_reset (sql);
+    for (script_request_t next; (next = script_read (stdin)).kind != SCRIPT_END; fflush (stdout)) {
+        if (next.kind == SCRIPT_SQL) {
+            s_run_sql (replica, next.text, next.bytes);
+        } else if (next.kind == SCRIPT_COMMAND) {
+            s_run_command (replica, next.text);
+        } else {
+            printf ("error: %s\n", next.text);
         }
     }
-    if (sqlite3_str_length (sql) > 0 || sqlite3_str_errcode (sql)) {
-        fputs ("dtsql: the end of the input was not run, because it lacks a semicolon\n", stderr);
-    }
-    sqlite3_free (sqlite3_str_finish (sql));
-    free (line);
     return NULL;
 }
 
@@ -123,7 +113,7 @@ int main (int count, char **words)
     pthread_t reader;
     if (dt_server_start (&node, &options, error, sizeof error) ||
         dt_replica_open (&replica, node, 1) ||
-        pthread_create (&reader, NULL, s_read_lines, replica)) {
+        pthread_create (&reader, NULL, s_read_input, replica)) {
         return s_fail (error);
     }
     int rc = 0;

@@ -1,5 +1,5 @@
-// SQLite as a state machine on disk. One transaction is always open, and the node decides when it
-// commits. Each command is a savepoint in it. A snapshot is a copy of the database file.
+// SQLite as a state machine on disk. Each request is a transaction of SQLite, with its journal in memory.
+// The database file changes only when the node commits (pages.h). A snapshot is a copy of that file.
 
 #include <dt_machine_disk.h>
 #include <errno.h>
@@ -8,22 +8,23 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pages.h"
 #include "sql.h"
 
 typedef struct {
     dt_machine_t machine;
     char path[4096];
     sqlite3 *db;
-    uint64_t digest;      // Of the results of all commands. It is committed with the token.
-    dt_buffer_t *pending; // The commands since the last commit: each an entry and its SQL.
-    sqlite3_int64 saved;  // The bytes that the open snapshot has.
-    FILE *restored;       // The database file, while a restore writes it.
-    bool is_broken;       // A query could not be undone.
+    uint64_t
+        digest; // Of all commands and the rows that they changed. It is committed with the token.
+    FILE *restored; // The database file, while a restore writes it.
 } database_t;
 
+// The file's own reason is better than what SQLite makes of it.
 static int s_fail (const char *why)
 {
-    dt_machine_fail (why);
+    const char *fault = pages_fault ();
+    dt_machine_fail (fault ? fault : why);
     return -1;
 }
 
@@ -34,11 +35,14 @@ static int s_exec (database_t *self, const char *sql)
 
 static int s_connect (database_t *self, dt_buffer_t *token)
 {
+    // The first line also takes in the write-ahead log of version 0.6.0, with syncs. After it, SQLite
+    // writes only to commit a transaction, and has no files of its own.
+    static const char set_up[] =
+        "PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL; PRAGMA journal_mode = MEMORY;"
+        "PRAGMA synchronous = OFF; PRAGMA cache_spill = OFF; PRAGMA temp_store = MEMORY;"
+        "PRAGMA secure_delete = FAST; CREATE TABLE IF NOT EXISTS dongting_token (token, digest)";
     sqlite3_stmt *select;
-    if (sql_open (self->path, &self->db) ||
-        s_exec (self, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL;"
-                      "PRAGMA synchronous = FULL; PRAGMA journal_size_limit = 16000000;"
-                      "CREATE TABLE IF NOT EXISTS dongting_token (token, digest); BEGIN") ||
+    if (sql_open (self->path, &self->db) || sqlite3_exec (self->db, set_up, NULL, NULL, NULL) ||
         sqlite3_prepare_v2 (self->db, "SELECT token, digest FROM dongting_token", -1, &select,
                             NULL)) {
         return s_fail (sqlite3_errmsg (self->db));
@@ -63,76 +67,65 @@ static int s_commit (dt_machine_t *machine, const uint8_t *token, size_t bytes)
     sqlite3_stmt *replace;
     const char *sql = "REPLACE INTO dongting_token (rowid, token, digest) VALUES (1, ?, ?)";
     const bool is_stored = !sqlite3_prepare_v2 (self->db, sql, -1, &replace, NULL) &&
-                           !self->is_broken &&
+                           sqlite3_get_autocommit (self->db) && // Unless a rollback has failed.
                            !sqlite3_bind_blob64 (replace, 1, token, bytes, SQLITE_STATIC) &&
                            !sqlite3_bind_int64 (replace, 2, (int64_t) self->digest) &&
                            sqlite3_step (replace) == SQLITE_DONE;
     sqlite3_finalize (replace);
-    dt_buffer_empty (self->pending);
-    return is_stored ? s_exec (self, "COMMIT; BEGIN") : s_fail (sqlite3_errmsg (self->db));
+    return is_stored && !pages_commit (pages_of (self->db)) ? 0
+                                                            : s_fail (sqlite3_errmsg (self->db));
 }
 
 static void s_close (dt_machine_t *machine)
 {
     database_t *self = (database_t *) machine;
-    sqlite3_close (self->db); // This rolls back.
+    sqlite3_close (self->db);
     if (self->restored) {
         fclose (self->restored);
     }
     self->db = NULL;
     self->restored = NULL;
-    dt_buffer_empty (self->pending);
 }
 
-// Undo a request. Some failures, such as that of INSERT OR ROLLBACK, take the earlier commands with them.
-static int s_undo (database_t *self)
+// Run a command, or without an entry a query. Returns DT_MACHINE_STOP if this node's disk or memory has
+// failed. Any other error is that of the SQL, so every node gets it.
+static int s_run (database_t *self, const uint8_t *sql, size_t bytes, const dt_entry_t *entry,
+                  dt_buffer_t *reply)
 {
-    if (!sqlite3_get_autocommit (self->db)) {
-        return s_exec (self, "ROLLBACK TO request; RELEASE request");
+    uint64_t digest = self->digest;
+    if (s_exec (self, "BEGIN")) {
+        return DT_MACHINE_STOP;
     }
-    size_t bytes;
-    const char *pending = (const char *) dt_buffer_bytes (self->pending, &bytes);
-    dt_buffer_t *ignored = dt_buffer_new ();
-    dt_entry_t entry;
-    int code = s_exec (self, "BEGIN");
-    for (size_t at = 0; code == 0 && at < bytes; at += sizeof entry + entry.payload_bytes) {
-        memcpy (&entry, pending + at, sizeof entry);
-        code =
-            sql_run (self->db, pending + at + sizeof entry, entry.payload_bytes, &entry, ignored);
+    const int code = sql_run (self->db, sql, bytes, entry, reply, &digest);
+    const char *fault = code == SQLITE_NOMEM ? sqlite3_errstr (code) : pages_fault ();
+    const bool is_kept = entry && code == SQLITE_OK && !fault;
+    // Some failures, such as that of INSERT OR ROLLBACK, have ended the transaction.
+    if ((!sqlite3_get_autocommit (self->db) && s_exec (self, is_kept ? "COMMIT" : "ROLLBACK")) ||
+        (fault && s_fail (fault))) {
+        return DT_MACHINE_STOP;
     }
-    dt_buffer_destroy (&ignored);
+    self->digest = is_kept ? digest : self->digest;
     return code;
 }
 
 static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t *reply)
 {
-    database_t *self = (database_t *) machine;
-    if (self->is_broken || s_exec (self, "SAVEPOINT request")) {
-        return DT_MACHINE_STOP;
-    }
-    int64_t changes = sqlite3_total_changes64 (self->db);
-    const int code = sql_run (self->db, entry->payload, entry->payload_bytes, entry, reply);
-    if (code == SQLITE_OK) {
-        changes = sqlite3_total_changes64 (self->db) - changes;
-        self->digest = dt_digest (entry->payload, entry->payload_bytes, self->digest + changes);
-        dt_buffer_write (self->pending, entry, sizeof *entry);
-        dt_buffer_write (self->pending, entry->payload, entry->payload_bytes);
-        return s_exec (self, "RELEASE request") ? DT_MACHINE_STOP : SQLITE_OK;
-    }
-    const int rc = sql_is_refusal (code) ? s_undo (self) : s_fail (sqlite3_errstr (code));
-    return rc ? DT_MACHINE_STOP : code;
+    return s_run ((database_t *) machine, entry->payload, entry->payload_bytes, entry, reply);
 }
 
 static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8_t *payload,
                     size_t bytes, dt_buffer_t *reply)
 {
-    database_t *self = (database_t *) machine;
-    if (self->is_broken || s_exec (self, "SAVEPOINT request")) {
-        return SQLITE_IOERR;
+    dt_buffer_t *rows = dt_buffer_new ();
+    const int code = s_run ((database_t *) machine, payload, bytes, NULL, rows);
+    const void *answer = dt_buffer_bytes (rows, &bytes);
+    if (code == DT_MACHINE_STOP) {
+        answer = dt_machine_failure ();
+        bytes = strlen (answer);
     }
-    const int code = sql_run (self->db, payload, bytes, NULL, reply);
-    self->is_broken = code == SQLITE_OK ? s_exec (self, "RELEASE request") : s_undo (self);
-    return code;
+    dt_buffer_write (reply, answer, bytes);
+    dt_buffer_destroy (&rows);
+    return code == DT_MACHINE_STOP ? SQLITE_IOERR : code;
 }
 
 static uint64_t s_digest (const dt_machine_t *machine)
@@ -140,31 +133,21 @@ static uint64_t s_digest (const dt_machine_t *machine)
     return ((const database_t *) machine)->digest;
 }
 
-// Without checkpoints, later commits stay in the write-ahead log, and the file stands still.
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *machine)
 {
-    database_t *self = (database_t *) machine;
-    if (sqlite3_wal_checkpoint_v2 (self->db, NULL, SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL)) {
-        s_fail (sqlite3_errmsg (self->db));
-    }
-    sqlite3_wal_autocheckpoint (self->db, 0);
-    self->saved = 0;
-    return (dt_machine_snapshot_t *) self;
+    pages_t *pages = pages_of (((database_t *) machine)->db);
+    pages_snapshot_begin (pages);
+    return (dt_machine_snapshot_t *) pages;
 }
 
-// This reads through SQLite's descriptor, because closing another one would release SQLite's lock.
 static void s_snapshot_next (dt_machine_snapshot_t *snapshot, size_t bytes_max, dt_buffer_t *out,
                              bool *done)
 {
-    database_t *self = (database_t *) snapshot;
-    char page[SQL_PAGE_BYTES];
-    sqlite3_file *file;
-    sqlite3_file_control (self->db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
-    const int code = file->pMethods->xRead (file, page, sizeof page, self->saved);
-    *done = code == SQLITE_IOERR_SHORT_READ;
+    unsigned char page[PAGE_BYTES];
+    const int code = pages_snapshot_next ((pages_t *) snapshot, page);
+    *done = code == SQLITE_DONE;
     if (code == SQLITE_OK) {
         dt_buffer_write (out, page, sizeof page);
-        self->saved += sizeof page;
     } else if (!*done) {
         s_fail (sqlite3_errstr (code));
     }
@@ -172,16 +155,13 @@ static void s_snapshot_next (dt_machine_snapshot_t *snapshot, size_t bytes_max, 
 
 static void s_snapshot_end (dt_machine_snapshot_t **snapshot_p)
 {
-    sqlite3_wal_autocheckpoint (((database_t *) *snapshot_p)->db, 1000);
+    pages_snapshot_end ((pages_t *) *snapshot_p);
     *snapshot_p = NULL;
 }
 
 static int s_restore_begin (dt_machine_t *machine)
 {
     database_t *self = (database_t *) machine;
-    if (s_exec (self, "COMMIT; PRAGMA journal_mode = OFF")) { // No write-ahead log may stay behind.
-        return -1;
-    }
     s_close (machine);
     self->restored = fopen (self->path, "we");
     return self->restored ? 0 : s_fail (strerror (errno));
@@ -205,7 +185,6 @@ static int s_restore_finish (dt_machine_t *machine)
 
 static void s_destroy (dt_machine_t *machine)
 {
-    dt_buffer_destroy (&((database_t *) machine)->pending);
     free (machine);
 }
 
@@ -227,7 +206,7 @@ dt_machine_t *sql_machine_new (void *unused)
     dt_machine_use_disk (&disk);
     database_t *self = malloc (sizeof *self);
     if (self) {
-        *self = (database_t){.machine = {&ops}, .pending = dt_buffer_new ()};
+        *self = (database_t){.machine = {&ops}};
     }
     return (dt_machine_t *) self;
 }

@@ -1,20 +1,24 @@
+#define SQLITE_ENABLE_PREUPDATE_HOOK // The library must have been built with it.
+
 #include "sql.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-// A command that never ends would stop every node for good. Its steps are the same everywhere.
-enum { STEPS_MAX = 200 * 1000 * 1000, STEPS_AT_ONCE = 1000, QUERY_MS = 10000 };
-enum { VALUE_BYTES_MAX = 16 * 1024 * 1024 };
+#include "budget.h"
+#include "pages.h"
 
-static sqlite3_vfs s_vfs;                   // The default one, with our clock.
+enum { STEPS_AT_ONCE = 100, VALUE_BYTES_MAX = 16 * 1024 * 1024, EXPRESSION_DEPTH_MAX = 1000 };
+
+static sqlite3_vfs s_vfs; // The default one, with our clock and our files.
+static int s_set_up_code;
 static _Thread_local int64_t s_now_ms = -1; // While a user's statement runs; otherwise -1.
-static _Thread_local bool s_is_query;
-static _Thread_local int64_t s_steps;
 static _Thread_local const char *s_refusal; // Why we have refused it; or NULL.
+static _Thread_local uint64_t s_digest;
+static _Thread_local char *s_created; // Owned: a query for the table that it creates; or NULL.
+static _Thread_local bool s_selects;
 
 static int64_t s_clock_ms (void)
 {
@@ -31,9 +35,11 @@ static int s_tell_time (sqlite3_vfs *vfs, sqlite3_int64 *julian_ms)
 
 static void s_set_up (void)
 {
+    s_set_up_code = budget_set_up ();
     s_vfs = *sqlite3_vfs_find (NULL);
     s_vfs.zName = "replicated";
     s_vfs.xCurrentTimeInt64 = s_tell_time;
+    pages_use (&s_vfs);
     sqlite3_vfs_register (&s_vfs, false);
 }
 
@@ -57,7 +63,8 @@ static int s_authorize (void *unused, int action, const char *first, const char 
         return SQLITE_OK;
     }
     if (action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT) {
-        s_refusal = "each request is one transaction: leave out BEGIN, COMMIT and SAVEPOINT";
+        s_refusal =
+            "each request is one transaction, so it cannot have a savepoint or another transaction";
     } else if (action == SQLITE_PRAGMA || action == SQLITE_ATTACH || action == SQLITE_ANALYZE ||
                action == SQLITE_CREATE_VTABLE ||
                (action == SQLITE_INSERT && s_is (database, "temp"))) {
@@ -65,25 +72,61 @@ static int s_authorize (void *unused, int action, const char *first, const char 
     } else if (action == SQLITE_READ && s_is (first, "sqlite_master") &&
                s_is (second, "rootpage")) {
         return SQLITE_IGNORE; // Pages differ between nodes.
+    } else if (action == SQLITE_CREATE_TABLE && !s_created) {
+        s_created = sqlite3_mprintf ("SELECT * FROM \"%w\"", first);
     }
+    s_selects = s_selects || action == SQLITE_SELECT;
     return s_refusal ? SQLITE_DENY : SQLITE_OK;
 }
 
-static void s_on_row (void *unused, int action, const char *database, const char *table,
-                      sqlite3_int64 rowid)
+static void s_hash (sqlite3_value *value)
+{
+    const int type = sqlite3_value_type (value);
+    if (type == SQLITE_INTEGER) {
+        s_digest = dt_digest (&(int64_t){sqlite3_value_int64 (value)}, 8, s_digest + type);
+    } else if (type == SQLITE_FLOAT) {
+        s_digest = dt_digest (&(double){sqlite3_value_double (value)}, 8, s_digest + type);
+    } else {
+        const void *data = sqlite3_value_blob (value);
+        const size_t bytes = data ? (size_t) sqlite3_value_bytes (value) : 0;
+        s_digest = dt_digest (data ? data : "", bytes, s_digest + type);
+    }
+}
+
+static void s_on_row (void *unused, sqlite3 *db, int action, const char *database,
+                      const char *table, sqlite3_int64 old_rowid, sqlite3_int64 rowid)
 {
     if (rowid == INT64_MAX) {
         s_refusal = "the largest rowid is refused, because SQLite chooses later ones at random";
     }
+    s_digest = dt_digest ((int64_t[]){action, old_rowid, rowid}, 3 * sizeof rowid, s_digest);
+    for (int i = 0, count = sqlite3_preupdate_count (db); i < count; i++) {
+        sqlite3_value *value;
+        if (action != SQLITE_INSERT && sqlite3_preupdate_old (db, i, &value) == SQLITE_OK) {
+            s_hash (value);
+        }
+        if (action != SQLITE_DELETE && sqlite3_preupdate_new (db, i, &value) == SQLITE_OK) {
+            s_hash (value);
+        }
+    }
+}
+
+// The hook does not see the rows of CREATE TABLE ... AS SELECT.
+static int s_hash_created (sqlite3 *db)
+{
+    sqlite3_stmt *select;
+    const int code = sqlite3_prepare_v2 (db, s_created, -1, &select, NULL);
+    while (select && sqlite3_step (select) == SQLITE_ROW) {
+        for (int i = 0; i < sqlite3_column_count (select); i++) {
+            s_hash (sqlite3_column_value (select, i));
+        }
+    }
+    return code ? code : sqlite3_finalize (select);
 }
 
 static int s_interrupt (void *unused)
 {
-    s_steps += STEPS_AT_ONCE;
-    if (s_steps > STEPS_MAX || (s_is_query && s_clock_ms () - s_now_ms > QUERY_MS)) {
-        s_refusal = "the statement needs more than ten seconds, or 200 million steps";
-    }
-    return s_now_ms >= 0 && s_refusal;
+    return s_now_ms >= 0 && (s_refusal || !budget_spend (STEPS_AT_ONCE));
 }
 
 // These tables differ between nodes. Natural joins and copies read them without asking s_authorize,
@@ -114,31 +157,36 @@ static int s_drop_extensions (sqlite3 *db)
                 : sqlite3_drop_modules (db, (const char *[]){"json_each", "json_tree", NULL});
 }
 
+// These depend on chance, on the connection, on how SQLite was built, or on the C library's mathematics.
+static int s_refuse_functions (sqlite3 *db)
+{
+    static const char names[] =
+        "random randomblob changes total_changes sqlite_version sqlite_source_id sqlite_offset "
+        "sqlite_compileoption_get sqlite_compileoption_used load_extension soundex exp ln log log2 "
+        "log10 pow power sin cos tan asin acos atan atan2 sinh cosh tanh asinh acosh atanh ";
+    int code = SQLITE_OK;
+    for (const char *at = names; code == SQLITE_OK && *at; at = strchr (at, ' ') + 1) {
+        char *name = sqlite3_mprintf ("%.*s", (int) strcspn (at, " "), at);
+        code = sqlite3_create_function_v2 (db, name, -1, SQLITE_UTF8, name, s_refuse_function, NULL,
+                                           NULL, sqlite3_free);
+    }
+    return code;
+}
+
 int sql_open (const char *path, sqlite3 **db_p)
 {
-    static const char *const functions[] = {"random",
-                                            "randomblob",
-                                            "changes",
-                                            "total_changes",
-                                            "sqlite_version",
-                                            "sqlite_source_id",
-                                            "sqlite_compileoption_get",
-                                            "sqlite_compileoption_used",
-                                            "sqlite_offset",
-                                            "load_extension"};
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once (&once, s_set_up);
     const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
-    int code = sqlite3_open_v2 (path, db_p, flags, s_vfs.zName);
+    int code = s_set_up_code ? s_set_up_code : sqlite3_open_v2 (path, db_p, flags, s_vfs.zName);
     code = code ? code : s_drop_extensions (*db_p);
-    for (size_t i = 0; code == SQLITE_OK && i < sizeof functions / sizeof *functions; i++) {
-        code = sqlite3_create_function (*db_p, functions[i], -1, SQLITE_UTF8, (void *) functions[i],
-                                        s_refuse_function, NULL, NULL);
-    }
+    code = code ? code : s_refuse_functions (*db_p);
     if (code == SQLITE_OK) {
-        sql_use_checksums (*db_p);
+        int reserved = PAGE_CHECKSUM_BYTES;
+        sqlite3_file_control (*db_p, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
+        sqlite3_limit (*db_p, SQLITE_LIMIT_EXPR_DEPTH, EXPRESSION_DEPTH_MAX);
         sqlite3_set_authorizer (*db_p, s_authorize, NULL);
-        sqlite3_update_hook (*db_p, s_on_row, NULL);
+        sqlite3_preupdate_hook (*db_p, s_on_row, NULL);
         sqlite3_progress_handler (*db_p, STEPS_AT_ONCE, s_interrupt, NULL);
     }
     return code;
@@ -147,7 +195,6 @@ int sql_open (const char *path, sqlite3 **db_p)
 // One line for each row, with a bar between columns, as the sqlite3 program prints them.
 static void s_step (sqlite3_stmt *statement, sqlite3_str *rows)
 {
-    s_steps = 0;
     while (!s_refusal && sqlite3_step (statement) == SQLITE_ROW) {
         for (int i = 0, count = sqlite3_column_count (statement); i < count; i++) {
             const char *text = (const char *) sqlite3_column_text (statement, i);
@@ -160,8 +207,30 @@ static void s_step (sqlite3_stmt *statement, sqlite3_str *rows)
     }
 }
 
+// Run the first statement, and move past it.
+static int s_run_statement (sqlite3 *db, const char **sql, bool is_command, sqlite3_str *rows,
+                            bool *writes)
+{
+    sqlite3_stmt *statement;
+    int code = sqlite3_prepare_v2 (db, *sql, -1, &statement, sql);
+    if (statement) {
+        const bool explains = sqlite3_stmt_isexplain (statement);
+        *writes = *writes || !(explains || sqlite3_stmt_readonly (statement));
+        s_refusal = is_command && explains ? "EXPLAIN works only in a query" : s_refusal;
+        s_step (statement, rows);
+        code = sqlite3_finalize (statement);
+    }
+    if (code == SQLITE_OK && !s_refusal && is_command && s_created && s_selects) {
+        code = s_hash_created (db);
+    }
+    sqlite3_free (s_created);
+    s_created = NULL;
+    s_selects = false;
+    return code;
+}
+
 int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entry,
-             dt_buffer_t *reply)
+             dt_buffer_t *reply, uint64_t *digest)
 {
     char *copy = strndup (bytes ? text : "", bytes);
     const char *sql = copy;
@@ -172,35 +241,32 @@ int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entr
     sqlite3_str *rows = sqlite3_str_new (db);
     int code = SQLITE_OK;
     bool writes = false;
-    errno = 0;
     s_now_ms = entry ? (int64_t) entry->wall_ms : s_clock_ms ();
-    s_is_query = !entry;
+    s_digest = dt_digest (sql, strlen (sql), *digest);
     s_refusal = strlen (sql) < bytes ? "the SQL has a zero byte" : NULL;
     if (entry && s_names_local_table (sql)) {
         s_refusal =
             "the names dongting_token, sqlite_master and sqlite_schema are reserved for queries";
     }
     sqlite3_set_last_insert_rowid (db, 0); // A restart would forget that of an earlier request.
+    budget_begin (!entry);
     while (code == SQLITE_OK && !s_refusal && *sql) {
-        sqlite3_stmt *statement;
-        s_steps = 0;
-        code = sqlite3_prepare_v2 (db, sql, -1, &statement, &sql);
-        if (statement) {
-            const bool explains = sqlite3_stmt_isexplain (statement);
-            writes = writes || !(explains || sqlite3_stmt_readonly (statement));
-            s_refusal = entry && explains ? "EXPLAIN works only in a query" : s_refusal;
-            s_step (statement, rows);
-            code = sqlite3_finalize (statement);
-        }
+        code = s_run_statement (db, &sql, entry, rows, &writes);
     }
-    if (code == SQLITE_FULL && errno == 0) { // No system call has failed, so it is not the disk.
-        s_refusal = "AUTOINCREMENT has reached the largest rowid";
-    }
+    const char *exceeded = budget_end ();
     s_now_ms = -1;
+    *digest = s_digest;
     sqlite3_limit (db, SQLITE_LIMIT_LENGTH, own_bytes_max);
     code = code ? code : sqlite3_str_errcode (rows);
-    const char *why = s_refusal ? s_refusal : code ? sqlite3_errmsg (db) : NULL;
-    if (!why && writes && !entry) {
+    if (code == SQLITE_FULL) { // A full disk is a fault of pages.h.
+        s_refusal = "AUTOINCREMENT has reached the largest rowid";
+    }
+    const char *why = exceeded ? exceeded : s_refusal;
+    if (why && (exceeded || code != SQLITE_NOMEM)) {
+        code = SQLITE_AUTH;
+    } else if (code != SQLITE_OK) {
+        why = sqlite3_errmsg (db);
+    } else if (writes && !entry) {
         code = SQLITE_READONLY;
         why = "a query cannot write";
     }
@@ -208,11 +274,5 @@ int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entr
                      why ? strlen (why) : (size_t) sqlite3_str_length (rows));
     sqlite3_free (sqlite3_str_finish (rows));
     free (copy);
-    return s_refusal && code != SQLITE_NOMEM ? SQLITE_AUTH : code;
-}
-
-bool sql_is_refusal (int code)
-{
-    return code == SQLITE_ERROR || code == SQLITE_CONSTRAINT || code == SQLITE_MISMATCH ||
-           code == SQLITE_TOOBIG || code == SQLITE_AUTH;
+    return code;
 }

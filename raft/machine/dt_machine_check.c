@@ -21,10 +21,11 @@ enum {
     ENTRIES_DEFAULT = 1000,
     ENTRIES_MAX = 1000000,
     IDLE_MAX = 100000,
-    REPLAY_MAX = 500,      // entries replayed without a snapshot, at most
-    PIECE_BYTES_MAX = 200, // of a snapshot, where pieces are small
+    REPLAY_MAX = 500,             // entries replayed without a snapshot, at most
+    PIECE_BYTES_MAX = 200,        // of a snapshot, where pieces are small
     FILE_PIECE_BYTES_MAX = 20000, // The same for a machine on disk.
     TOKEN_BYTES_MAX = 10000,
+    QUESTIONS = 20, // Steps that are drawn after a restart, to ask their queries again.
 };
 
 // A request, and what it came to.
@@ -66,6 +67,7 @@ typedef struct {
     char *error;
     size_t error_bytes;
     bool failed;
+    bool has_copied_damage; // A snapshot of damaged files has succeeded.
 } s_check_t;
 
 static uint64_t s_random (s_check_t *self, uint64_t below)
@@ -93,12 +95,14 @@ static void s_fail (s_check_t *self, const char *format, ...)
     vsnprintf (text, sizeof text, format, arguments);
     va_end (arguments);
     const char *asked = machine_world_asked ();
-    snprintf (self->error, self->error_bytes, "seed %llu, step %u (%s %u, %u bytes): %s%s%s%s",
+    snprintf (self->error, self->error_bytes, "seed %llu, step %u (%s %u, %u bytes): %s%s%s%s%s",
               (unsigned long long) self->options->seed, self->at,
               step->query                            ? "query"
               : step->entry.type == DT_ENTRY_COMMAND ? "command"
                                                      : "clock, operation",
               step->entry.operation, step->entry.payload_bytes, text,
+              self->has_copied_damage ? "; a snapshot has copied a damaged file without an error"
+                                      : "",
               asked ? "; the state machine called " : "", asked ? asked : "", asked ? " ()" : "");
 }
 
@@ -387,10 +391,18 @@ static void s_end_snapshot (s_check_t *self, unsigned replica, dt_machine_snapsh
     machine_world_leave ();
 }
 
+static void s_read_at_once (s_check_t *self, unsigned replica, dt_buffer_t *out)
+{
+    dt_machine_snapshot_t *snapshot = s_begin_snapshot (self, replica);
+    for (bool done = false; !done && !self->failed;) {
+        s_read_snapshot (self, replica, snapshot, 65536, out, &done);
+    }
+    s_end_snapshot (self, replica, &snapshot);
+}
+
 // One replica's snapshot is read at once, the other's in pieces while the log goes on.
 static void s_begin_snapshots (s_check_t *self)
 {
-    bool done = false;
     dt_buffer_empty (self->expected);
     dt_buffer_empty (self->read);
     self->reading_at = self->at + 1;
@@ -400,11 +412,7 @@ static void s_begin_snapshots (s_check_t *self)
         self->reading = self->failed ? NULL : s_begin_snapshot (self, BUSY);
         return;
     }
-    dt_machine_snapshot_t *snapshot = s_begin_snapshot (self, LEADER);
-    while (!done && !self->failed) {
-        s_read_snapshot (self, LEADER, snapshot, 65536, self->expected, &done);
-    }
-    s_end_snapshot (self, LEADER, &snapshot);
+    s_read_at_once (self, LEADER, self->expected);
     self->reading = s_begin_snapshot (self, BUSY);
 }
 
@@ -460,6 +468,23 @@ static void s_restore (s_check_t *self, dt_machine_t *machine, bool is_cut)
     }
 }
 
+// A digest that is stored with the data can be right although the data is not.
+static void s_ask_again (s_check_t *self, const char *after)
+{
+    char what[128];
+    snprintf (what, sizeof what, "after a restart %s, the replies to a query", after);
+    for (int i = 0; i < QUESTIONS && !self->failed; i++) {
+        const s_step_t *step = &self->steps[s_random (self, self->count)];
+        for (unsigned replica = LEADER; step->query && replica <= RESTARTED; replica++) {
+            dt_buffer_empty (self->replies[replica]);
+            s_give (self, replica, self->replicas[replica], step, self->replies[replica]);
+        }
+        if (step->query) {
+            s_compare (self, what, self->replies[LEADER], self->replies[RESTARTED]);
+        }
+    }
+}
+
 // Entries from `from` on once more, up to the last one taken; what they came to is known. Nobody
 // asks the old questions again.
 static void s_replay (s_check_t *self, uint32_t from, const char *after)
@@ -477,6 +502,9 @@ static void s_replay (s_check_t *self, uint32_t from, const char *after)
             s_fail (self, "after a restart %s, step %u gives a different reply or digest", after,
                     i);
         }
+    }
+    if (self->disk.size > 0) {
+        s_ask_again (self, after);
     }
 }
 
@@ -504,6 +532,37 @@ static void s_resume (s_check_t *self)
         s_fail (self, "after a restart %s, the digest differs from that of the commit", after);
     }
     s_replay (self, files->steps, after);
+}
+
+// A killed machine finds a file damaged. It may fail, but a snapshot that succeeds must be right.
+static void s_damage (s_check_t *self)
+{
+    const uint32_t steps = self->files[RESTARTED].steps;
+    char *directory = machine_scratch_copy (self->files[RESTARTED].directory);
+    if (directory) {
+        machine_scratch_damage (directory, machine_world_random (&self->chance));
+    }
+    s_renew (self);
+    s_open (self, RESTARTED, directory);
+    s_commit (self, RESTARTED, steps);
+    dt_buffer_empty (self->expected);
+    if (!self->failed) {
+        s_read_at_once (self, RESTARTED, self->expected);
+    }
+    if (!self->failed) {
+        dt_buffer_t *old = self->snapshot;
+        self->snapshot = self->expected;
+        self->expected = old;
+        self->snapshot_at = steps;
+        self->has_copied_damage = true;
+    } else if (self->error_bytes > 0) {
+        self->error[0] = '\0';
+    }
+    self->failed = false;
+    s_renew (self);
+    s_restore (self, self->replicas[RESTARTED], false);
+    s_commit (self, RESTARTED, self->snapshot_at);
+    s_replay (self, self->snapshot_at, "with a damaged file");
 }
 
 // A new machine, or the old one thrown back to the snapshot, as a node that has fallen behind does.
@@ -559,6 +618,10 @@ static void s_run (s_check_t *self)
         }
         if (!self->failed && self->files[RESTARTED].steps > 0 && s_random (self, 20) == 0) {
             s_resume (self);
+        }
+        if (!self->failed && self->files[RESTARTED].steps > 0 && self->snapshot_at > 0 &&
+            s_random (self, 20) == 0) {
+            s_damage (self);
         }
     }
 }

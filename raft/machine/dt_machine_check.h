@@ -10,8 +10,10 @@
 //
 // Replicas of a machine on disk (dt_machine_disk.h) get directories below TMPDIR, and commit at
 // different moments. One is also closed, or killed, between commits and in the middle of restores. It
-// must come back with the state and the token of its last commit. Snapshots are restored, and not
-// compared. A kill keeps all that was written to files, so a missing fsync is not found.
+// must come back with the state and the token of its last commit, as its answers to queries show.
+// Snapshots are restored, and not compared. A kill keeps all that was written to files, so a missing
+// fsync is not found. Sometimes a file loses its end, or has a wrong bit. Then `open`, `commit` or the
+// snapshot may fail, but a snapshot that succeeds must have the right state.
 //
 //     static bool make (void *argument, uint64_t chance, uint16_t *operation, dt_buffer_t *payload)
 //     {

@@ -19,6 +19,8 @@ static struct {
     size_t from_bytes; // The length of the path that is copied.
     const char *to;
     uint64_t digest;
+    uint64_t chance, best; // For damage: the file whose name hashes highest is the victim.
+    char victim[PATH_MAX];
 } s_walk;
 
 char *machine_scratch_new (void)
@@ -99,4 +101,36 @@ char *machine_scratch_copy (const char *directory)
         machine_scratch_destroy (&copy);
     }
     return NULL;
+}
+
+static int s_choose (const char *path, const struct stat *status, int kind, struct FTW *place)
+{
+    const uint64_t rank =
+        dt_digest (path + place->base, strlen (path + place->base), s_walk.chance);
+    if (kind == FTW_F && S_ISREG (status->st_mode) && status->st_size > 0 && rank >= s_walk.best) {
+        s_walk.best = rank;
+        (void) snprintf (s_walk.victim, sizeof s_walk.victim, "%s", path);
+    }
+    return 0;
+}
+
+void machine_scratch_damage (const char *directory, uint64_t chance)
+{
+    s_walk.chance = chance;
+    s_walk.best = 0;
+    s_walk.victim[0] = '\0';
+    (void) nftw (directory, s_choose, DESCRIPTORS_MAX, FTW_PHYS);
+    const int fd = open (s_walk.victim, O_RDWR | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
+    const off_t at = (off_t) ((chance >> 8) % (uint64_t) lseek (fd, 0, SEEK_END));
+    uint8_t byte;
+    if (chance % 4 == 0) {
+        (void) !ftruncate (fd, at);
+    } else if (pread (fd, &byte, 1, at) == 1) {
+        byte ^= 1;
+        (void) !pwrite (fd, &byte, 1, at);
+    }
+    (void) close (fd);
 }
