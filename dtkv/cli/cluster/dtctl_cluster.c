@@ -183,6 +183,11 @@ static int dtctl_cluster (dtctl_t *self)
         }
     }
     dtctl_output_flush (self->out);
+    if (dtctl_others_tell_too_old (probes)) {
+        dtctl_others_deinit (&others);
+        free (config);
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
     others.is_explained |= full && others.view.nodes_silent == 0;
     others.is_explained |= admin_moved_tell (DTCTL_CALLER (self), &others.view.catalog).count > 0;
     admin_alarms_tell_insecure (DTCTL_CALLER (self), config, states, &others.view);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_others.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cluster/cluster_health.h"
@@ -136,7 +137,8 @@ static int s_visit (dtctl_t *self, const admin_probe_t *host, uint32_t group, bo
 // Returns the exit code.
 static int s_visit_all (dtctl_nodes_t *named, const admin_cluster_t *view, bool raises)
 {
-    bool is_incomplete = s_tell_silent (&named->roster, view);
+    bool is_incomplete =
+        dtctl_others_tell_too_old (&view->probes) || s_tell_silent (&named->roster, view);
     is_incomplete |= s_tell_mounts (view);
     if (view->probes.asked < view->probes.count) {
         dtctl_complain ("some nodes were not asked in time: raise --timeout");

@@ -270,7 +270,7 @@ static void s_tell_remedy (const dtctl_others_t *self)
                        "revive --all --dry-run");
 }
 
-static bool s_tell_too_old (const admin_probes_t *probes)
+bool dtctl_others_tell_too_old (const admin_probes_t *probes)
 {
     bool has_told = false;
     for (size_t i = 0; i < probes->count; i++) {
@@ -299,8 +299,8 @@ int dtctl_others_tell (const dtctl_others_t *self)
     }
     const bool has_rivals = s_tell_rivals (catalog);
     s_tell_superseded (catalog);
-    const bool is_explained = s_tell_too_old (&self->view.probes) || self->is_explained ||
-                              admin_alarms_tell_absent (DTCTL_CALLER (self->ctl), &self->view);
+    const bool is_explained =
+        self->is_explained || admin_alarms_tell_absent (DTCTL_CALLER (self->ctl), &self->view);
     if (health->groups_unavailable > 0 && !is_explained) {
         s_tell_remedy (self);
     }

@@ -27,6 +27,9 @@ void dtctl_others_deinit (dtctl_others_t *self);
 // Add the fields about the whole cluster to a JSON record.
 void dtctl_others_output (const dtctl_others_t *self, dtctl_output_t *out);
 
+// Name the nodes that are too old to be asked. If there are any, silence says nothing about health.
+bool dtctl_others_tell_too_old (const admin_probes_t *probes);
+
 // Name the groups and nodes in trouble, and sum up. Returns the exit code.
 int dtctl_others_tell (const dtctl_others_t *self);
 

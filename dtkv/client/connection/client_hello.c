@@ -87,7 +87,11 @@ void client_hello_answered (client_loop_t *self, uint32_t number, const dt_resul
         snprintf (text, sizeof text, "hello: %s %.*s", dt_code_text (result->code),
                   (int) (result->message.bytes < 80 ? result->message.bytes : 80),
                   result->message.bytes ? (const char *) result->message.data : "");
-        client_link_fail (self, number, result->code, text);
+        if (result->code == DT_PROTOCOL_VERSION) {
+            client_link_refuse_version (self, number, text);
+        } else {
+            client_link_fail (self, number, result->code, text);
+        }
         return;
     }
     int code = s_read (self, result, &hello);
@@ -96,7 +100,7 @@ void client_hello_answered (client_loop_t *self, uint32_t number, const dt_resul
         return;
     }
     if (s_is_too_old (hello.server_version)) {
-        client_link_fail (self, number, DT_PROTOCOL_VERSION, "the node " DT_TOO_OLD);
+        client_link_refuse_version (self, number, "the node " DT_TOO_OLD);
         return;
     }
     bool is_given = number < self->given;

@@ -156,7 +156,8 @@ static void s_fail (client_loop_t *self, uint32_t number, int code, const char *
     const client_link_t *refused = link->refusal ? link : client_links_refused (self);
     const client_link_t *limited = client_links_limited (self);
     if (refused) {
-        client_loop_note (self, s_is_shut_out (self) ? DT_DENIED : DT_TIMEOUT,
+        const int final = refused->refuses_version ? DT_PROTOCOL_VERSION : DT_DENIED;
+        client_loop_note (self, s_is_shut_out (self) ? final : DT_TIMEOUT,
                           refused->refuses_key ? DT_REASON_KEY_REFUSED : 0, "%s: %s",
                           refused->address, refused->refusal);
     } else if (limited) {
@@ -175,6 +176,16 @@ void client_link_fail (client_loop_t *self, uint32_t number, int code, const cha
         link->refusal = NULL;
         s_fail (self, number, code, why);
     }
+}
+
+void client_link_refuse_version (client_loop_t *self, uint32_t number, const char *why)
+{
+    client_link_t *link = &self->links[number];
+    (void) snprintf (self->refusal, sizeof self->refusal, "%s", why);
+    link->refusal = self->refusal;
+    link->refuses_key = false;
+    link->refuses_version = true;
+    s_fail (self, number, DT_PROTOCOL_VERSION, why);
 }
 
 // How long a connection may take. If its host has several addresses the others get their turn soon,
@@ -288,6 +299,7 @@ static void s_refuse (client_loop_t *self, uint32_t number, client_end_t end)
     }
     self->links[number].refusal = refusal;
     self->links[number].refuses_key = end == CLIENT_END_REFUSED;
+    self->links[number].refuses_version = false;
     if (end == CLIENT_END_MALFORMED) {
         s_fail (self, number, DT_MALFORMED, CLIENT_NO_NODE);
     } else {

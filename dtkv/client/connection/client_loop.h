@@ -154,6 +154,7 @@ typedef struct {
     uint32_t cluster_key;  // index of the cluster key that the node is expected to have
     const char *refusal;   // why the node last refused the client; not owned; NULL: it did not
     bool refuses_key;      // that refusal, if there is one, says that the client key is unknown
+    bool refuses_version;  // or that one side is too old
     resolver_name_t *name; // of its host; NULL: never needed
     client_wire_t *wire;   // owned; NULL: none
     int64_t asked_ns;      // when the request that measures the round trip was sent; 0: none
@@ -345,6 +346,9 @@ void client_link_start (client_loop_t *self, uint32_t link);
 
 // Give up a connection: close the wire, tell the clients, and wait before the next attempt.
 void client_link_fail (client_loop_t *self, uint32_t link, int code, const char *why);
+
+// The same, because the node or the client is too old for the other. Later failures are explained by it.
+void client_link_refuse_version (client_loop_t *self, uint32_t link, const char *why);
 
 // Begin to connect to some node, unless one is connected or being tried.
 void client_link_keep (client_loop_t *self);

@@ -166,6 +166,7 @@ static bool s_is_final (const dt_client_t *self)
     case DT_OUTCOME_UNKNOWN:
         return false;
     case DT_DENIED: // by all of them
+    case DT_PROTOCOL_VERSION:
         return true;
     default:
         return self->hello_seen || self->loop->given == 1;
