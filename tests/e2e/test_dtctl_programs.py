@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
@@ -161,18 +162,30 @@ def test_a_password_with_a_quote_gives_valid_json_or_an_error(workspace: lib.Wor
     check_equal([json.loads(site.read(f"{n}.json")) for n in (2, 3)], [{"p": 'a"\\b'}] * 2)
 
 
+def _child_seconds(pid: int) -> float:
+    """The processor time that the running children of a process have used, outside of the kernel."""
+    ticks = 0
+    for stat in Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            fields = stat.read_bytes().rsplit(b")", 1)[1].split()
+            ticks += int(fields[11]) if int(fields[1]) == pid else 0
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
 def test_a_watch_survives_an_endless_or_huge_expression(workspace: lib.Workspace) -> None:
     site = Site(workspace, workspace.node().endpoint)
     site.write("in", '{{sql.host}}\n{{ sql.host | until(. != "endless"; .) }}')
     site.write("huge", '{{ sql.host | if . == "huge" then .[:0] | [.] | .[2e8] = 1 else . end }}')
-    site.start(*RENDER, "huge:other", "--watch", "--settle", "0s")
+    render = site.start(*RENDER, "huge:other", "--watch", "--settle", "0s")
     site.expect("out", "a\na")
     site.put("huge")
     site.expect("log", "huge:1: ")
     site.put("endless")
-    site.expect("log", "in:2: the expression did not finish")
+    # The next value comes during the endless run. Otherwise a retry could take as long again.
+    until(lambda: _child_seconds(render.pid) > 1, "the expression runs", period_s=0.1)
     check_equal(site.read("out"), "a\na")
     site.put("b")
+    site.expect("log", "in:2: the expression did not finish")
     site.expect("other", "b")
 
 
