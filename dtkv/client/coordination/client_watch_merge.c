@@ -456,9 +456,9 @@ void client_merge_restart (client_merge_t *self)
 {
     client_parts_t parts = {0};
     client_parts_set (&parts, (client_part_t){self->parts.items->path, 0, CLIENT_NO_INDEX});
-    s_drop_all (self);
     client_parts_deinit (&self->parts);
     self->parts = parts;
+    s_drop_all (self);
     self->gathering = CLIENT_GATHERS_NOTHING;
     self->phase = self->phase == CLIENT_MERGE_FINDING ? CLIENT_MERGE_FINDING : CLIENT_MERGE_LOADING;
     s_reopen (self, false);

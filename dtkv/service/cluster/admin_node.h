@@ -44,6 +44,7 @@ typedef struct {
     uint64_t term;
     uint64_t commit_index;
     uint64_t applied_index;
+    uint64_t index_offset; // Add it to these positions in the log before showing them.
     uint64_t digest;
     uint64_t bytes; // Of the group's state.
     uint64_t memory_bytes;
@@ -54,8 +55,7 @@ typedef struct {
     uint64_t level_known; // The level that all members support; 0 unless the node leads.
     bool answers;
     bool is_tree;
-    uint64_t index_offset; // Add it to these positions in the log before showing them.
-    bool ready;            // linearizable requests are answered there
+    bool ready; // linearizable requests are answered there
     bool disk_full;
     bool repairing;
     bool is_behind;          // It is a voter that is far behind, as it or its leader says.
