@@ -86,14 +86,15 @@ bool raft_succession_begin (raft_core_t *self, const raft_config_t *target, raft
     if (!adds_or_replaces_one || !s_keeps_observers (now, target, id)) {
         return false;
     }
-    // A node that is ready needs no waiting period: the ordinary change promotes it at once.
-    if (raft_succession_is_ready (self, id) || raft_level_is_too_low (self)) {
+    // An observer that is ready needs no waiting period: the ordinary change promotes it at once.
+    // A node that has just been removed may look ready too, but that change would refuse it.
+    const bool observes = raft_node_list_has (&next->observers, id);
+    if ((observes && raft_succession_is_ready (self, id)) || raft_level_is_too_low (self)) {
         return false;
     }
     const raft_node_info_t *known = raft_config_node (now, id);
     raft_node_info_t node = known ? *known : (raft_node_info_t){.id = id};
     node.succeeds = leaves ? leaves : id;
-    bool observes = raft_node_list_has (&next->observers, id);
     if (!(observes || raft_node_list_add (&next->observers, id)) ||
         !raft_config_describe (next, &node)) {
         return false;

@@ -71,6 +71,18 @@ START_TEST (successor_is_not_promoted_before_it_has_the_configuration)
 }
 END_TEST
 
+START_TEST (node_that_has_just_left_can_be_added_again)
+{
+    leader_open ((leader_setup_t){.voters = 123});
+    ck_assert_int_eq (leader_prepare (12, 0, s_patient), 0);
+    leader_ack (23);
+    leader_ack (23);
+    ck_assert (s_members_are (12, 0));
+    ck_assert_int_eq (leader_prepare (123, 0, s_patient), 0);
+    ck_assert (s_members_are (12, 3));
+}
+END_TEST
+
 START_TEST (successor_is_not_promoted_while_it_lags)
 {
     s_open_replacement ();
@@ -358,6 +370,7 @@ int main (void)
     TCase *tests = tcase_create ("succession");
     tcase_add_checked_fixture (tests, NULL, one_core_end);
     tcase_add_test (tests, successor_that_makes_no_progress_is_not_promoted);
+    tcase_add_test (tests, node_that_has_just_left_can_be_added_again);
     tcase_add_test (tests, successor_is_not_promoted_before_it_has_the_configuration);
     tcase_add_test (tests, successor_is_not_promoted_while_it_lags);
     tcase_add_test (tests, successor_is_not_promoted_while_it_is_repaired);
