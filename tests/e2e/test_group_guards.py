@@ -117,7 +117,11 @@ def test_only_one_of_two_callers_gets_a_group_id(workspace: Workspace) -> None:
                 pool.submit(world.do, "group", "add", group, "--voters", voter, code=None)
                 for voter in (1, 2)
             ]
-            check_equal(sorted(add.result().code for add in adds), [0, 4], f"group {group}")
+            won, lost = sorted((add.result() for add in adds), key=lambda ran: ran.code)
+            # If the winner is recorded between dtctl's check and its request, the node refuses.
+            by_node = "already exists on other nodes" in lost.text + lost.err
+            check_equal(won.code, 0, won)
+            check(lost.code == 4 or (lost.code == 6 and by_node), lost)
 
 
 if __name__ == "__main__":
