@@ -9,7 +9,7 @@ add_test (NAME storm_two_threads COMMAND ${storm} --seed 5)
 set_tests_properties (storm_compact storm_spread storm_two_threads
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 COST 45)
 dt_schedule ("^storm_spread$" BUSY)
-dt_schedule ("^storm_(spread|two_threads)$" LABEL stress)
+dt_schedule ("^storm_(compact|spread|two_threads)$" LABEL stress)
 
 foreach (seed 3 4 5)
     add_test (NAME storm_slow_${seed} COMMAND ${storm} --slow --seed ${seed})
