@@ -82,8 +82,8 @@ def test_folders_that_the_release_has_run_in_are_upgraded_and_go_back(workspace:
     cluster = Prepared(workspace)
     for folder in cluster.folders:
         cluster.start(folder, release.BUILD)
+    cluster.wait_until_healthy()  # Until then, the release's nodes may not know the key.
     cluster.admin("put", "k", "kept")
-    cluster.wait_until_healthy()
     for build in (workspace.build, release.BUILD):
         for folder in cluster.folders:
             cluster.start(folder, build)
