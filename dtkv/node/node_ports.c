@@ -325,7 +325,7 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
                      const node_threads_t *threads, const dt_env_t *env,
                      client_accounts_t *accounts)
 {
-    *self = (node_ports_t){.io_threads = node_threads_of_clients (threads), .shared = {.fd = -1}};
+    *self = (node_ports_t){.io_threads = node_threads_of_clients (threads)};
     node_config_t resolved = *config;
     resolved.service = self->listens[0];
     resolved.replicate = self->listens[1];

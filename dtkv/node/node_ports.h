@@ -27,7 +27,7 @@ typedef struct {
     zap_server_t *judge;                    // who is let in
     zmq_census_t *census;                   // Bounds the connections that libzmq serves.
     uint64_t io_threads;                    // Of the context, those that serve clients.
-    zmtp_listener_t shared;                 // by all of these; fd -1: there is one
+    zmtp_listener_t shared;                 // by all of these, if there are several
     transport_port_t *clients[NETS_MAX];    // until somebody takes them
     peer_port_t *peers;                     // the same; NULL: no other nodes
     char service[NODE_ENDPOINT_BYTES];      // where clients reach it, wildcards resolved

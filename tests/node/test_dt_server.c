@@ -42,10 +42,16 @@ static int s_unlink (const char *path, const struct stat *status, int kind, stru
 static void s_set_up (void)
 {
     temporary_directory (s_place, sizeof s_place);
+    ck_assert_ptr_nonnull (freopen (s_place, "r", stdin));
 }
 
+// Whatever a test did, the application's standard input is still its own.
 static void s_tear_down (void)
 {
+    struct stat input, place;
+    ck_assert_int_eq (fstat (STDIN_FILENO, &input), 0);
+    ck_assert_int_eq (stat (s_place, &place), 0);
+    ck_assert_uint_eq (input.st_ino, place.st_ino);
     nftw (s_place, s_unlink, 16, FTW_DEPTH | FTW_PHYS);
 }
 

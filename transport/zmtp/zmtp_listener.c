@@ -82,7 +82,7 @@ int zmtp_listener_open (zmtp_listener_t *self, const dt_env_t *env, const char *
 {
     zmtp_address_t address;
     socklen_t bytes = zmtp_address_read (&address, endpoint);
-    self->fd = -1;
+    *self = (zmtp_listener_t){.fd = -1};
     self->local = strncmp (endpoint, s_ipc, sizeof s_ipc - 1) == 0;
     int why = bytes == 0 ? EINVAL : zmq_edge_is_taken (endpoint) ? EADDRINUSE : 0;
     if (why == 0) {
@@ -110,9 +110,9 @@ int zmtp_listener_share (zmtp_listener_t *self, const dt_env_t *env, const char 
 
 void zmtp_listener_close (zmtp_listener_t *self)
 {
-    if (self->fd >= 0) {
+    if (*self->endpoint) {
         close (self->fd);
-        self->fd = -1;
+        *self = (zmtp_listener_t){.fd = -1};
     }
 }
 

@@ -22,6 +22,7 @@ int zmtp_listener_open (zmtp_listener_t *self, const dt_env_t *env, const char *
 // Listen with a descriptor that does so already at this endpoint: with a copy of it. Whoever comes
 // first takes a connection.
 int zmtp_listener_share (zmtp_listener_t *self, const dt_env_t *env, const char *endpoint, int fd);
+// Does nothing to a listener that was never opened and is all zeros.
 void zmtp_listener_close (zmtp_listener_t *self);
 
 // Take the next connection. Its descriptor, or -1 and errno. *uid: the user at the other end of a unix
