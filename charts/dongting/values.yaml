@@ -21,6 +21,8 @@ clusterId: 1
 created: false
 # Other node ids for Pods, such as {"2": 102}. A Pod that has lost its volume needs one only with settings.rejoin=no.
 replaced: {}
+# Hold a rolling update while a Pod is down. This needs the right to create a ValidatingAdmissionPolicy and its binding.
+updateGuard: true
 
 clusterDomain: cluster.local
 storage:

@@ -46,18 +46,27 @@ class ControlPlane:
         )
         lib.run([need("openssl"), "req", *options.split(), "-keyout", self.key, "-out", self.cert])
         self.tls = ssl.create_default_context(cafile=self.cert)
-        self.tokens = workspace.file("kubernetes/tokens", f"{self.token},admin,1,system:masters\n")
+        controller = secrets.token_hex(16)
+        self.tokens = workspace.file(
+            "kubernetes/tokens",
+            f"{self.token},admin,1,system:masters\n{controller},system:kube-controller-manager,2\n",
+        )
+        self.kubeconfig = self._write_config("kubeconfig", self.token)
+        self.controller_config = self._write_config("controller", controller)
+
+    def _write_config(self, name: str, token: str) -> str:
         cluster = {"server": f"https://127.0.0.1:{self.port}", "certificate-authority": self.cert}
         config = {
             "apiVersion": "v1",
             "kind": "Config",
             "clusters": [{"name": "test", "cluster": cluster}],
-            "users": [{"name": "admin", "user": {"token": self.token}}],
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}],
+            "users": [{"name": "test", "user": {"token": token}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
             "current-context": "test",
         }
-        self.kubeconfig = workspace.file("kubernetes/kubeconfig", json.dumps(config))
-        os.chmod(self.kubeconfig, 0o600)
+        path = self.workspace.file(f"kubernetes/{name}", json.dumps(config))
+        os.chmod(path, 0o600)
+        return path
 
     def environment(self) -> dict[str, str]:
         """For kubectl, helm and the servers: it names this cluster, and no other one or a proxy."""
@@ -126,7 +135,7 @@ class ControlPlane:
         """Run kube-controller-manager with only these controllers, such as "statefulset,disruption"."""
         self._start(
             "kube-controller-manager",
-            f"--kubeconfig={self.kubeconfig}",
+            f"--kubeconfig={self.controller_config}",
             f"--controllers={names}",
             "--leader-elect=false",
             "--secure-port=0",

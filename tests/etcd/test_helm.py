@@ -4,6 +4,7 @@ import functools
 import json
 import os
 import shutil
+from pathlib import Path
 
 import yaml
 
@@ -67,7 +68,7 @@ def test_the_chart_works_as_a_subchart(workspace):
     }
     shared = {"imageRegistry": "registry.invalid/", "imagePullSecrets": ["pull"], "other": 1}
     made = objects_of(workspace, parent, {"global": shared, "dongting": values})
-    check_equal({name for _, name in made}, {"store", "store-nodes"})
+    check_equal({name for _, name in made}, {"store", "store-nodes", "store.default.dongting"})
     owner = made["StatefulSet", "store"]["spec"]
     pod, selector = owner["template"], owner["selector"]["matchLabels"]
     for each in (*made.values(), pod):
@@ -128,6 +129,65 @@ def test_the_values_of_the_first_chart_are_enough(workspace):
     workspace.file("old/values.yaml", json.dumps(old))
     values = {"image": "dongting", "keySecret": "keys", "gateway": {"plain": True}}
     check_equal(objects_of(workspace, chart, values), objects_of(workspace, CHART, values))
+
+
+def test_the_packaged_chart_has_the_licence(workspace):
+    helm = [kube_lib.program("helm"), "package", CHART]
+    lib.run(helm, cwd=workspace.path, env={"HOME": workspace.path})
+    (archive,) = Path(workspace.path).glob("*.tgz")
+    packed = lib.run(["tar", "-xzOf", str(archive), "dongting/LICENSE"]).text
+    check_equal(packed.strip(), Path(lib.ROOT, "LICENSE").read_text().strip())
+
+
+def test_a_rolling_update_waits_while_a_pod_is_down(workspace):
+    plane = kube_lib.ControlPlane(workspace).start_apiserver(etcd_lib.serve(workspace).url)
+    plane.start_controllers("statefulset")
+    path = "/api/v1/namespaces/default/pods"
+
+    def upgrade(values):
+        plane.run("helm", "upgrade", "--install", "db", CHART, "--reuse-values", "--set", values)
+
+    def pods():
+        return {pod["metadata"]["name"]: pod for pod in plane.call("GET", path)["items"]}
+
+    def report(name, ready):
+        """As a kubelet would. The Pod has been in this state for longer than minReadySeconds."""
+        pod = plane.wait(lambda: pods().get(name), f"there is a Pod {name}")
+        since = "2020-01-01T00:00:00Z"
+        condition = {"type": "Ready", "status": str(ready), "lastTransitionTime": since}
+        pod["status"] = {"phase": "Running", "conditions": [condition]}
+        plane.call("PUT", f"{path}/{name}/status", pod)
+
+    def updated(mark):
+        found = {name: pod["metadata"]["labels"].get("mark") for name, pod in pods().items()}
+        return sorted(name for name in found if found[name] == mark)
+
+    def is_refused(name):
+        delete = ("delete", "pod", name, "--dry-run=server", "--as=system:kube-controller-manager")
+        return "could cost the quorum" in plane.run("kubectl", *delete, code=None).err
+
+    upgrade(VALUES)
+    for name in ("db-1", "db-2", "db-3"):
+        report(name, name != "db-1")
+    plane.wait(lambda: is_refused("db-3"), "the policy is in force")
+    upgrade("podLabels.mark=new")
+    described = functools.partial(plane.run, "kubectl", "describe", "statefulset", "db")
+    plane.wait(lambda: "could cost the quorum" in described().text, "the update says why it waits")
+    check_equal(updated("new"), [])
+    plane.run("kubectl", "delete", "pod", "db-1")
+    for name, expected in (("db-1", ["db-1"]), ("db-3", ["db-1", "db-3"])):
+        plane.wait(lambda: updated("new") == expected, f"{name} is updated")
+        report(name, True)
+    plane.wait(lambda: len(updated("new")) == 3, "all are updated")
+    plane.wait(lambda: is_refused("db-3"), "db-2 is not ready yet")
+    upgrade("replicas=2")
+    plane.wait(lambda: len(pods()) == 2, "lowering the replicas is not held")
+
+    upgrade("updateGuard=false,replicas=3")
+    for name in ("db-1", "db-2", "db-3"):
+        report(name, name != "db-1")
+    upgrade("podLabels.mark=newer")
+    plane.wait(lambda: updated("newer") == ["db-3"], "without the guard, a second Pod goes down")
 
 
 class Release:
