@@ -63,6 +63,7 @@ configure_package_config_file (dongting-client-config.cmake.in dongting-client-c
     INSTALL_DESTINATION ${DT_CLIENT_CMAKE_DIR})
 write_basic_package_version_file (dongting-client-config-version.cmake
     COMPATIBILITY SameMajorVersion)
+install (FILES ${PROJECT_SOURCE_DIR}/LICENSE COMPONENT client DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install (TARGETS dongting_client EXPORT dongting-client-targets COMPONENT client
     LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
 install (FILES dt_client.h dt_client_command.h dt_client_election.h dt_client_group.h dt_client_lease.h dt_client_lock.h dt_client_lock_object.h dt_client_mirror.h dt_client_mount.h dt_client_partition.h dt_client_past.h dt_client_patch.h dt_client_path.h dt_client_poll.h dt_client_producer.h dt_client_queue.h dt_client_range.h dt_client_timer.h dt_client_txn.h dt_client_typed.h dt_client_versions.h dt_client_watch.h dt_client_work.h

@@ -40,6 +40,7 @@ function (dt_node_library name check description)
                    ${machine}/dt_machine_disk.h
              COMPONENT ${name} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dongting)
     install (FILES ${made}-${name}.pc ${made}-${check}.pc COMPONENT ${name} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+    install (FILES ${PROJECT_SOURCE_DIR}/LICENSE COMPONENT ${name} DESTINATION ${CMAKE_INSTALL_DOCDIR})
     install (EXPORT dongting-${name}-targets NAMESPACE dongting:: COMPONENT ${name} DESTINATION ${cmake_dir})
     install (FILES ${made}-${name}-config.cmake ${made}-${name}-config-version.cmake COMPONENT ${name}
              DESTINATION ${cmake_dir})

@@ -80,6 +80,7 @@ def build_from_installed(workspace, build_directory, source=None):
         ]
     )
     (library,) = Path(prefix).rglob("libdongting-engine.so")
+    check(list(Path(prefix).rglob("LICENSE")), "the library comes with its licence")
     workspace.file("counter.c", source or block("int main"))
     workspace.file("CMakeLists.txt", block("find_package"))
     environment = {"PKG_CONFIG_PATH": f"{library.parent}/pkgconfig", "CMAKE_PREFIX_PATH": prefix}
@@ -92,11 +93,12 @@ def kill_the_leader(workspace):
     host = "127." + ".".join(str(1 + secrets.randbelow(250)) for _ in range(3))
     workspace.file("start", block("exec ./counter").replace("127.0.0.1", host))
     outputs = {number: Path(workspace.path, f"out{number}") for number in (1, 2, 3)}
+    log = Path(workspace.path, "log")
 
     def start(number, *more):
-        with outputs[number].open("a") as out:
+        with outputs[number].open("a") as out, log.open("a") as err:
             process = subprocess.Popen(
-                ["sh", "start", str(number), *more], cwd=workspace.path, stdout=out
+                ["sh", "start", str(number), *more], cwd=workspace.path, stdout=out, stderr=err
             )
         workspace.processes.append(process)
         return process
@@ -114,6 +116,7 @@ def kill_the_leader(workspace):
     nodes = {number: start(number, "create") for number in outputs}
     lib.until(lambda: all(values("counted", [number]) for number in nodes), "each node counts")
     leader = lib.until(lambda: leader_among(nodes), "a node leads")
+    lib.until(lambda: "leader" in log.read_text(), "the program shows its node's log")
     nodes[leader].kill()
     nodes.pop(leader).wait()
     lib.until(lambda: leader_among(nodes), "another node leads")

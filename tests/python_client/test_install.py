@@ -76,6 +76,9 @@ def test_each_way_to_install_it(workspace: lib.Workspace) -> None:
     wheels: List[str] = glob.glob(os.path.join(workspace.path, "dist/*.whl"))
     with zipfile.ZipFile(wheels[0]) as wheel:
         names = wheel.namelist()
+        licences = [wheel.read(name) for name in names if name.endswith("/LICENSE")]
+    with open(os.path.join(ROOT, "LICENSE"), "rb") as licence:
+        lib.check_equal(licences, [licence.read()])
     lib.check("dongting/py.typed" in names, f"{names}")
     lib.check(all(name.startswith("dongting") for name in names), f"{names}")
     for number, source in enumerate(
