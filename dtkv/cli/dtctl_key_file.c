@@ -7,9 +7,11 @@
 #include <sys/stat.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_target.h"
+#include "transport/security/curve_key_read.h"
 #include "transport/security/curve_zmq.h"
+#include "transport/security/key_file_posix.h"
 
 char *dtctl_key_file_own (void)
 {
@@ -58,6 +60,37 @@ bool dtctl_key_file_is_meant (const char *text)
 {
     struct stat status;
     return lstat (text, &status) == 0 || s_looks_like_path (text) || s_is_in_a_folder (text);
+}
+
+static int s_take_public (dtctl_t *self, const char *flag, const char *text, curve_key_t *key)
+{
+    if (!dtctl_key_file_is_meant (text)) {
+        return curve_key_read (key, text) == NULL
+                   ? 0
+                   : dtctl_usage (self, "--%s: give a public key or an existing key file", flag);
+    }
+    key_file_t file;
+    key_file_complaint_t why;
+    if (key_file_load (&file, text, KEY_FILE_UNKNOWN, &why) != 0) {
+        return dtctl_usage (self, "--%s: %s", flag, why.text);
+    }
+    *key = file.own.pairs[0].public_key;
+    key_file_wipe (&file);
+    return 0;
+}
+
+int dtctl_key_file_take_public (dtctl_t *self, const char *flag, curve_key_t *keys, size_t keys_max,
+                                size_t *count)
+{
+    const char *given = dtctl_args_value (&self->args, flag);
+    char *list = given ? dt_strdup (given) : NULL;
+    int rc = 0;
+    for (char *rest = list; rc == 0 && rest;) {
+        rc = *count < keys_max ? s_take_public (self, flag, strsep (&rest, ","), &keys[(*count)++])
+                               : dtctl_usage (self, "--%s: give at most %zu keys", flag, keys_max);
+    }
+    free (list);
+    return rc;
 }
 
 int dtctl_key_file_make_pair (curve_pair_t *pair)

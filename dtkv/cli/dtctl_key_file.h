@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 
+#include "dtkv/cli/dtctl.h"
 #include "transport/security/key_file.h"
 
 // The file of the user's own key: ~/.config/dongting/key. Free it; NULL: there is no home directory.
@@ -13,6 +14,11 @@ char *dtctl_key_file_own (void);
 // Whether an argument that may be a public key or a key file names a file. It does if the file
 // exists, or if it is plainly a path. Any 40 characters of a path may also be a key in Z85.
 bool dtctl_key_file_is_meant (const char *text);
+
+// Read the public keys that a flag lists, each as a key or a key file, separated by commas. Returns 0, or an
+// exit code after complaining.
+int dtctl_key_file_take_public (dtctl_t *self, const char *flag, curve_key_t *keys, size_t keys_max,
+                                size_t *count);
 
 // Returns 0, or an exit code after complaining.
 int dtctl_key_file_make_pair (curve_pair_t *pair);

@@ -9,6 +9,7 @@
 #include "dtkv/dtd/dtd_reach.h"
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_listen.h"
+#include "transport/protocol/protocol_endpoint.h"
 #include "transport/tcp/tcp_listen.h"
 #include "transport/transport_context.h"
 
@@ -29,6 +30,11 @@ int dtd_console_check (const node_config_t *config, node_complaint_t *why)
     char cause[TCP_RENEWAL_WHY_BYTES];
     const tcp_tls_files_t files = s_files (config);
     const int rc = tcp_tls_new (&tls, &files, &env, cause);
+    const raft_node_info_t *own = raft_config_node (config->members, config->node_id);
+    char host[PROTOCOL_HOST_BYTES];
+    if (rc == 0 && config->names_members && own && protocol_endpoint_host (own->service, host)) {
+        tcp_tls_check_host (tls, host, &env);
+    }
     tcp_tls_destroy (&tls);
     return rc == 0 ? 0 : node_complain (why, "console-cert, console-key: %s", cause);
 }

@@ -97,6 +97,11 @@ static int s_read_certificates (dtetcd_t *self)
     const int rc = tcp_tls_new (&tls, &files, &self->env, why);
     if (rc == 0) {
         tcp_tls_renew (tls); // This reports an expired certificate.
+        char host[256];
+        if (sscanf (options->advertise, "https://[%255[^]]", host) == 1 ||
+            sscanf (options->advertise, "https://%255[^:/]", host) == 1) {
+            tcp_tls_check_host (tls, host, &self->env);
+        }
         etcd_gateway_set_tls (self->gateway, &tls);
     } else {
         dt_log_error (&self->env, "tls", "%s", why);

@@ -103,6 +103,7 @@ def test_the_archive_is_small_and_complete(workspace):
     for name in (
         "LICENSE",
         "lib/systemd/system/dongting.service",
+        "share/dongting/logrotate",
         "share/zsh/vendor-completions/_dtctl",
     ):
         check((host.folder / name).stat().st_size, name)

@@ -172,6 +172,36 @@ def test_a_copy_of_a_prepared_directory_is_no_voter(workspace):
     check("is a copy of a prepared directory" in refusal(node), node.log())
 
 
+def test_a_prepared_node_audits_and_uploads_encrypted_backups(workspace):
+    host = f"127.{1 + os.getpid() // 256 % 250}.{os.getpid() % 256}.9"
+    dtctl(workspace, "key", "new", "backup.key")
+    upload = 'cat > part && mv part "../../up#$DONGTING_BACKUP.tar"'
+    flags = ("--backup-dir=backups", "--backup-upload", upload, "--backup-encrypt-to=backup.key")
+    dtctl(workspace, "prepare", "--in-place", "--port=8332", "--audit", *flags, host)
+    folder = Path(workspace.path, "cluster", host)
+    command = [workspace.program("dtd"), "--config=dtd.zpl", "--disk-reserve=1MiB"]
+    lib.run([*command, "--create"], cwd=folder)
+    workspace.processes.append(subprocess.Popen([*command, "--backup-every=1s"], cwd=folder))
+    dtctl(workspace, "--key=cluster/admin/admin.key", "-t", "30s", "put", "audited", "1")
+    until(lambda: '"audited"' in (folder / "audit.log").read_text(), "the write is recorded")
+    sent = until(lambda: list(Path(workspace.path).glob("up#*.tar")), "a backup is uploaded")[0]
+    said = dtctl(workspace, "backup", "verify", str(sent), "--decrypt-with=backup.key").text
+    check("encrypted" in said, said)
+
+
+def test_a_certificate_for_another_host_is_reported(workspace):
+    request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db2"
+    request += " -addext subjectAltName=DNS:db1,IP:fd00::3 -keyout a.key -out a.crt"
+    lib.run(["openssl", *request.split()], cwd=workspace.path)
+    hosts = {"db1": True, "db2": False, "fd00::3": True, "10.0.0.4": False}
+    flags = ("--console", "--cert=a.crt", "--cert-key=a.key")
+    dtctl(workspace, "prepare", "--in-place", *flags, *hosts)
+    for host, is_valid in hosts.items():
+        checked = [workspace.program("dtd"), "--config=dtd.zpl", "--check-config"]
+        said = lib.run(checked, cwd=Path(workspace.path, "cluster", host)).err
+        check_equal(f"connect to {host} will refuse" not in said, is_valid, said)
+
+
 def test_bad_input_writes_nothing(workspace):
     workspace.file("a.crt", "-----BEGIN CERTIFICATE-----\n")
     workspace.file("a.key", "-----BEGIN ENCRYPTED PRIVATE KEY-----\n")
@@ -189,6 +219,9 @@ def test_bad_input_writes_nothing(workspace):
         ("a --backup-dir /var/lib/dongting/node/b", "cannot keep files"),
         ("a --backup-dir /b --backup-every 6", "with a unit"),
         ("a --backup-every 1h", "needs --backup-dir"),
+        ("a --backup-upload cat", "needs --backup-dir"),
+        ("a --backup-dir /b --backup-upload \"'", "one kind of quotes"),
+        ("a --backup-dir /b --backup-encrypt-to 123", "--backup-encrypt-to: give a public key"),
         ("a --etcd --etcd-port 9333", "node's ports"),
         ("a --etcd --cert a.crt --cert-key a.key", "--client-ca"),
         ("a --console --cert a.key --cert-key a.crt", "has no certificate"),

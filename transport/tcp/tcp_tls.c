@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -247,6 +248,18 @@ int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_
     }
     *self_p = self;
     return 0;
+}
+
+void tcp_tls_check_host (const tcp_tls_t *self, const char *host, const dt_env_t *env)
+{
+    X509 *own = sk_X509_value (self->pair.chain, 0);
+    if (X509_check_ip_asc (own, host, 0) != 1 &&
+        X509_check_host (own, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) != 1) {
+        dt_log_warn (env, "tls",
+                     "clients that connect to %s will refuse the certificate, because that is not "
+                     "among its subject alternative names",
+                     host);
+    }
 }
 
 void tcp_tls_renew (tcp_tls_t *self)

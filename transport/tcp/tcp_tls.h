@@ -31,6 +31,9 @@ typedef struct {
 int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env,
                  char why[TCP_RENEWAL_WHY_BYTES]);
 
+// Log a warning unless clients that connect to this name or IP address accept the certificate for it.
+void tcp_tls_check_host (const tcp_tls_t *self, const char *host, const dt_env_t *env);
+
 // Read the files again, for the connections that are made from now on. tcp_renewal.h has the rules.
 void tcp_tls_renew (tcp_tls_t *self);
 

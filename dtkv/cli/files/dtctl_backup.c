@@ -18,7 +18,6 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/files/dtctl_source.h"
-#include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
 
 static const char s_save[] = "backup save";
@@ -108,37 +107,6 @@ static void s_show_whole (dtctl_t *self, const backup_manifest_t *manifest, bool
 
 // --- save ----------------------------------------------------------------------------------------
 
-static int s_take_recipient (dtctl_t *self, const char *text, curve_key_t *key)
-{
-    if (!dtctl_key_file_is_meant (text)) {
-        return curve_key_read (key, text) == NULL
-                   ? 0
-                   : dtctl_usage (self, "--encrypt-to: give a public key or an existing key file");
-    }
-    key_file_t file;
-    key_file_complaint_t why;
-    if (key_file_load (&file, text, KEY_FILE_UNKNOWN, &why) != 0) {
-        return dtctl_usage (self, "--encrypt-to: %s", why.text);
-    }
-    *key = file.own.pairs[0].public_key;
-    key_file_wipe (&file);
-    return 0;
-}
-
-static int s_take_recipients (dtctl_t *self, curve_key_t keys[BACKUP_RECIPIENTS_MAX], size_t *count)
-{
-    const char *given = dtctl_args_value (&self->args, "encrypt-to");
-    char *list = given ? dt_strdup (given) : NULL;
-    int rc = 0;
-    for (char *rest = list; rc == 0 && rest;) {
-        rc = *count < BACKUP_RECIPIENTS_MAX
-                 ? s_take_recipient (self, strsep (&rest, ","), &keys[(*count)++])
-                 : dtctl_usage (self, "--encrypt-to: give at most %d keys", BACKUP_RECIPIENTS_MAX);
-    }
-    free (list);
-    return rc;
-}
-
 // A backup with defects does not reset the alert for old backups.
 static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *manifest,
                            bool is_stream)
@@ -207,7 +175,8 @@ static int s_save_to (dtctl_t *self, const char *directory)
         return dtctl_usage (self,
                             "a tar stream is not written to a terminal; use a pipe or > FILE");
     }
-    int rc = s_take_recipients (self, recipients, &options.recipients_count);
+    int rc = dtctl_key_file_take_public (self, "encrypt-to", recipients, BACKUP_RECIPIENTS_MAX,
+                                         &options.recipients_count);
     rc = rc ? rc : dtctl_connect (self);
     if (rc != 0) {
         return rc;

@@ -49,11 +49,27 @@ static void s_write_extras (const dtctl_blueprint_t *self, const char *host, dt_
         dt_buffer_printf (out, "zmq-api = tcp://%s\n",
                           s_listener (host, true, self->port + 3).text);
     }
-    if (self->backup_dir) {
-        dt_buffer_printf (out, "backup-dir = \"%s\"\n", self->backup_dir);
+    if (self->has_audit) {
+        dt_buffer_printf (out, "audit-file = %s/audit.log\n",
+                          self->is_in_place ? "." : "/var/log/dongting");
     }
+}
+
+static void s_write_backups (const dtctl_blueprint_t *self, dt_buffer_t *out)
+{
+    dt_buffer_printf (out, "\nbackup-dir = \"%s\"\n", self->backup_dir);
     if (self->backup_every) {
         dt_buffer_printf (out, "backup-every = %s\n", self->backup_every);
+    }
+    if (self->backup_upload) {
+        const char quote = strchr (self->backup_upload, '"') ? '\'' : '"';
+        dt_buffer_printf (out, "backup-upload = %c%s%c\n", quote, self->backup_upload, quote);
+    }
+    for (size_t i = 0; i < self->recipients_count; i++) {
+        char key[CURVE_KEY_TEXT_BYTES];
+        dt_buffer_printf (out, "%s%s%s", i == 0 ? "backup-encrypt-to = " : "",
+                          curve_key_text (&self->recipients[i], key),
+                          i + 1 < self->recipients_count ? "," : "\n");
     }
 }
 
@@ -81,6 +97,9 @@ void dtctl_blueprint_write_node (const dtctl_blueprint_t *self, size_t host, dt_
         dt_buffer_printf (out, "initial-gateway = %s\n", curve_key_text (&self->gateway, key));
     }
     s_write_extras (self, name, out);
+    if (self->backup_dir) {
+        s_write_backups (self, out);
+    }
 }
 
 void dtctl_blueprint_write_endpoints (const dtctl_blueprint_t *self, size_t host, dt_buffer_t *out)

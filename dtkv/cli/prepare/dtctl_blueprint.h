@@ -7,11 +7,12 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+#include "dtkv/backup/backup_cipher.h"
 #include "transport/security/curve_key.h"
 
 enum { DTCTL_BLUEPRINT_HOSTS_MAX = 9 };
 
-// The texts are borrowed, and none contains a quote or a line break.
+// The texts are borrowed, and none contains a line break. Only backup_upload has quotes, of one kind.
 typedef struct {
     const char *hosts[DTCTL_BLUEPRINT_HOSTS_MAX]; // Names or addresses, without brackets.
     size_t hosts_count;
@@ -19,9 +20,11 @@ typedef struct {
     unsigned port;         // For clients. The other ports of a node lie around it.
     unsigned gateway_port; // 0: there are no gateways.
     curve_key_t admin, gateway;
-    bool has_console, has_zmq_api, has_certificates;
-    bool is_in_place;                      // Paths are relative to a host's folder.
-    const char *backup_dir, *backup_every; // May be NULL.
+    bool has_console, has_zmq_api, has_certificates, has_audit;
+    bool is_in_place;                                      // Paths are relative to a host's folder.
+    const char *backup_dir, *backup_every, *backup_upload; // May be NULL.
+    curve_key_t recipients[BACKUP_RECIPIENTS_MAX];         // Of the backups.
+    size_t recipients_count;
 } dtctl_blueprint_t;
 
 // Whether only the machine itself reaches this host.

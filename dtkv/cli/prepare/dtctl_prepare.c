@@ -97,8 +97,14 @@ static int s_take_hosts (dtctl_t *self, dtctl_blueprint_t *blueprint)
 static int s_check_flags (dtctl_t *self)
 {
     static const char *const needs[][2] = {
-        {"cert", "cert-key"},  {"cert-key", "cert"},  {"client-ca", "cert"},
-        {"client-ca", "etcd"}, {"etcd-port", "etcd"}, {"backup-every", "backup-dir"},
+        {"cert", "cert-key"},
+        {"cert-key", "cert"},
+        {"client-ca", "cert"},
+        {"client-ca", "etcd"},
+        {"etcd-port", "etcd"},
+        {"backup-every", "backup-dir"},
+        {"backup-upload", "backup-dir"},
+        {"backup-encrypt-to", "backup-dir"},
     };
     const dtctl_args_t *args = &self->args;
     for (size_t i = 0; i < sizeof needs / sizeof *needs; i++) {
@@ -170,7 +176,18 @@ static int s_take_backups (dtctl_t *self, dtctl_blueprint_t *blueprint)
                   !strpbrk (every, "smhd"))) {
         return dtctl_usage (self, "--backup-every needs a duration with a unit, such as 6h or 1d");
     }
-    return 0;
+    const char *upload = blueprint->backup_upload = dtctl_args_value (&self->args, "backup-upload");
+    if (upload &&
+        (!*upload || strpbrk (upload, "\r\n") || (strchr (upload, '"') && strchr (upload, '\'')))) {
+        return dtctl_usage (self, "--backup-upload needs a command of one line, with at most one "
+                                  "kind of quotes; put a longer one into a script");
+    }
+    if (upload && !strstr (upload, "DONGTING_BACKUP") && strpbrk (upload, " >")) {
+        dtctl_complain ("note: --backup-upload does not mention $DONGTING_BACKUP, so each backup "
+                        "may replace the last. Use single quotes, or your shell removes the name");
+    }
+    return dtctl_key_file_take_public (self, "backup-encrypt-to", blueprint->recipients,
+                                       BACKUP_RECIPIENTS_MAX, &blueprint->recipients_count);
 }
 
 static bool s_contains (const dt_buffer_t *text, const char *part)
@@ -349,6 +366,7 @@ static int s_prepare (dtctl_t *self)
                 .has_console = dtctl_args_has (&self->args, "console"),
                 .has_zmq_api = dtctl_args_has (&self->args, "zmq-api"),
                 .has_certificates = dtctl_args_has (&self->args, "cert"),
+                .has_audit = dtctl_args_has (&self->args, "audit"),
                 .is_in_place = dtctl_args_has (&self->args, "in-place"),
             },
     };
@@ -386,6 +404,9 @@ static const dtctl_flag_t s_flags[] = {
     {"client-ca", 0, "FILE", "CA that signs the certificates of the gateway's clients", false},
     {"backup-dir", 0, "DIR", "have each node write scheduled backups to this directory on its host", false},
     {"backup-every", 0, "DURATION", "interval between those backups (default: 1d)", false},
+    {"backup-encrypt-to", 0, "KEYS", "encrypt those backups to these public keys or key files, separated by commas", false},
+    {"backup-upload", 0, "COMMAND", "shell command that gets each backup as a tar stream, and its name in $DONGTING_BACKUP", false},
+    {"audit", 0, NULL, "have each node write an audit log", false},
     {"port", 0, "NUMBER", "client port (default: 9332); a node also uses the port before it and three after it", false},
     {"etcd-port", 0, "NUMBER", "port of the gateway (default: 2379)", false},
     {"in-place", 0, NULL, "let each node run in its folder, as any user and without a service", false},
