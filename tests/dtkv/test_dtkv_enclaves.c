@@ -189,6 +189,15 @@ START_TEST (a_group_takes_back_a_part_and_redirects_the_rest)
 }
 END_TEST
 
+START_TEST (a_sharded_tree_has_a_newer_format_at_level_13)
+{
+    s_pass_through ();
+    ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_VERSION);
+    dtkv_store_agree (s_two->store, &(dtkv_agreed_t){.quotas = true, .has_level_13 = true});
+    ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_ONE_TREE);
+}
+END_TEST
+
 START_TEST (the_mark_is_back_when_the_last_part_has_left_or_does_not_come)
 {
     s_pass_through ();
@@ -464,6 +473,7 @@ int main (void)
     TCase *tcase = tcase_create ("facts");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_group_takes_back_a_part_and_redirects_the_rest);
+    tcase_add_test (tcase, a_sharded_tree_has_a_newer_format_at_level_13);
     tcase_add_test (tcase, the_mark_is_back_when_the_last_part_has_left_or_does_not_come);
     tcase_add_test (tcase, a_child_of_a_part_leaves_and_comes_back);
     tcase_add_loop_test (tcase, a_part_can_be_unmounted, 0, 3);
