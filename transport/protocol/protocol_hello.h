@@ -38,9 +38,11 @@ typedef struct {
 #undef PROTOCOL_HELLO_LIMIT_MEMBER
 } protocol_limits_t;
 
+enum { PROTOCOL_CLIENT_0_7 = 1 }; // The library is of 0.7.0 or later.
+
 typedef struct {
     uint64_t version;            // protocol version the client speaks
-    uint64_t features;           // bits; none are defined yet
+    uint64_t features;           // bits: PROTOCOL_CLIENT_0_7
     msgpack_slice_t client_name; // for logs; data NULL: none
 } protocol_hello_request_t;
 

@@ -21,7 +21,7 @@ static bool s_send (client_loop_t *self, uint32_t number, uint64_t id, uint64_t 
     dt_buffer_t buffer = {0};
     protocol_request_t request = {
         .id = id, .operation = PROTOCOL_HELLO, .timeout_ms = CLIENT_HELLO_TIMEOUT_MS};
-    protocol_hello_request_t hello = {.version = PROTOCOL_VERSION};
+    protocol_hello_request_t hello = {.version = PROTOCOL_VERSION, .features = PROTOCOL_CLIENT_0_7};
     const char *name = self->config.name;
     if (name[0]) {
         hello.client_name = (msgpack_slice_t){(const uint8_t *) name, strlen (name)};

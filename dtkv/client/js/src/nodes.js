@@ -182,7 +182,7 @@ export class Nodes {
 
   /** @param {Link} link */
   #greet(link) {
-    const body = encode([1, 0, 'javascript']);
+    const body = encode([1, 1, 'javascript']);
     /** @type {Request['done']} */
     const done = (error, reply) => {
       if (!reply) return;

@@ -316,7 +316,7 @@ class Links:
 
     async def _greet(self, link: Link) -> None:
         attempt = link.attempt
-        reply = await self.ask(link, HELLO, [1, 0, self._name], 0, OPEN_S)
+        reply = await self.ask(link, HELLO, [1, 1, self._name], 0, OPEN_S)
         if link.attempt != attempt or link.state != GREETING or reply is None:
             return
         if reply.code != 0:
