@@ -14,6 +14,7 @@
 #include "base/dt_error.h"
 #include "base/dt_heap_posix.h"
 #include "base/dt_path_posix.h"
+#include "base/dt_resources_posix.h"
 #include "base/dt_streams_posix.h"
 #include "dtkv/dtd/dtd_backup.h"
 #include "dtkv/dtd/dtd_config.h"
@@ -201,8 +202,9 @@ static void s_free (dtd_t *self)
 static const char *s_remedy (int rc)
 {
     return rc == DT_ERR_CORRUPT || rc == DT_ERR_GAP
-               ? "; if no other node has the data, restore a backup (--restore FILE) or salvage "
-                 "the undamaged part of this directory (--restore DIR --salvage)"
+               ? "; if other nodes have the data, replace this node (dtctl member replace); if no "
+                 "other node has the data, restore a backup (--restore FILE) or salvage the "
+                 "undamaged part of this directory (--restore DIR --salvage)"
                : "";
 }
 
@@ -242,7 +244,7 @@ static int s_run (dtd_t *self)
 {
     s_block_signals (self);
     dt_heap_keep (); // batches are large and short-lived
-    node_memory_limit_stacks ();
+    dt_resources_limit_stacks ();
     actor_system_init_process ();
     fiber_stacks_report_overflows ();
     dt_env_posix_init (&self->env, STDERR_FILENO, self->config.node.log_level);

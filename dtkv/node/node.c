@@ -13,6 +13,7 @@
 #include "base/dt_error.h"
 #include "base/dt_heap_posix.h"
 #include "base/dt_memory.h"
+#include "base/dt_resources_posix.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/machine/watch_memory.h"
@@ -104,7 +105,7 @@ static int s_choose_cluster_id (node_t *self)
 static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
 {
     const node_memory_options_t options = {
-        .found_bytes = node_memory_found (""),
+        .found_bytes = dt_resources_memory (""),
         .states_bytes = self->config->memory_max,
         .history_bytes = self->config->history_bytes_total,
         .has_peers = *self->config->replicate != 0,

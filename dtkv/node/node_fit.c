@@ -6,7 +6,7 @@
 
 #include "actors/fiber/fiber_disk.h"
 #include "base/dt_error.h"
-#include "dtkv/node/node_cgroup.h"
+#include "base/dt_resources_posix.h"
 #include "dtkv/node/node_descriptors.h"
 #include "dtkv/node/node_ports.h"
 
@@ -19,7 +19,7 @@ static size_t s_processors (void)
     size_t count = sched_getaffinity (0, sizeof set, &set) == 0
                        ? (size_t) CPU_COUNT (&set)
                        : (size_t) sysconf (_SC_NPROCESSORS_ONLN);
-    uint64_t quota = node_cgroup_processors ("");
+    uint64_t quota = dt_resources_processors ("");
     return quota < count ? (size_t) quota : count;
 }
 
@@ -29,7 +29,7 @@ static bool s_has_threads_to_spare (void)
     const uint64_t ample = 1024;
     struct rlimit limit;
     return getrlimit (RLIMIT_NPROC, &limit) == 0 && limit.rlim_cur >= ample &&
-           node_cgroup_tasks ("") >= ample;
+           dt_resources_tasks ("") >= ample;
 }
 
 int node_fit_threads (const node_config_t *config, const dt_env_t *env, size_t groups,

@@ -1,13 +1,7 @@
 #include "dtkv/node/node_memory.h"
 
-#include <inttypes.h>
-#include <limits.h>
-#include <pthread.h>
-#include <stdio.h>
 #include <sys/resource.h>
-#include <sys/sysinfo.h>
 
-#include "dtkv/node/node_cgroup.h"
 #include "raft/group/raft_memory.h"
 #include "transport/net/net_common.h"
 #include "transport/zmq_census.h"
@@ -20,8 +14,6 @@
 #define POOL_BYTES_MAX (256 * MIB) // Of replies, and of unfinished frames.
 
 enum {
-    LINE_BYTES = 512,
-    STACK_BYTES = 1024 * 1024,
     POOL_PART = 4,  // A pool is at most this part of memory-max,
     SPARE_PART = 8, // and this part of the spare memory. Connections get the rest of that.
 };
@@ -39,47 +31,6 @@ static uint64_t s_most (uint64_t one, uint64_t other)
 static uint64_t s_minus (uint64_t from, uint64_t amount)
 {
     return from > amount ? from - amount : 0;
-}
-
-static uint64_t s_of_machine (const char *root)
-{
-    char line[PATH_MAX];
-    uint64_t kib = 0;
-    snprintf (line, sizeof line, "%s/proc/meminfo", root);
-    FILE *file = fopen (line, "re");
-    while (file && kib == 0 && fgets (line, LINE_BYTES, file)) {
-        if (sscanf (line, "MemTotal: %" SCNu64 " kB", &kib) != 1) {
-            kib = 0;
-        }
-    }
-    if (file) {
-        fclose (file);
-    }
-    struct sysinfo info;
-    if (kib == 0 && !*root && sysinfo (&info) == 0) { // a chroot without /proc
-        return (uint64_t) info.totalram * info.mem_unit;
-    }
-    return kib > 0 ? kib * 1024 : UINT64_MAX;
-}
-
-static uint64_t s_of_process (void)
-{
-    uint64_t least = UINT64_MAX;
-    struct rlimit limit;
-    if (getrlimit (RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-        least = s_least (least, limit.rlim_cur);
-    }
-    if (getrlimit (RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
-        least = s_least (least, limit.rlim_cur);
-    }
-    return least;
-}
-
-uint64_t node_memory_found (const char *root)
-{
-    uint64_t least = s_least (s_of_machine (root), node_cgroup_memory (root));
-    least = s_least (least, s_of_process ());
-    return least == UINT64_MAX ? 0 : least;
 }
 
 uint64_t node_memory_for_states (uint64_t found, uint64_t histories)
@@ -175,15 +126,4 @@ node_memory_plan_t node_memory_plan (const node_memory_options_t *options)
     const uint64_t fitting = s_fitting_states (options);
     return (node_memory_plan_t){states, pools, s_total (options, states, &pools), fitting,
                                 fitting < derived / 2 ? derived : fitting};
-}
-
-void node_memory_limit_stacks (void)
-{
-    pthread_attr_t attributes;
-    if (s_of_process () != UINT64_MAX && pthread_attr_init (&attributes) == 0) {
-        if (pthread_attr_setstacksize (&attributes, STACK_BYTES) == 0) {
-            (void) pthread_setattr_default_np (&attributes);
-        }
-        pthread_attr_destroy (&attributes);
-    }
 }

@@ -7,12 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// What this process may use at most: the machine's memory, or less if its container (cgroup v1 or
-// v2, at any level) or its own limits (ulimit) say so. root: "" for this machine, or a directory
-// that stands for its /, for tests. 0: not known.
-uint64_t node_memory_found (const char *root);
-
-// How much of that states may take when nobody says so: half of what histories leave. A node that
+// How much of the memory states may take when nobody says so: half of what histories leave. A node that
 // is sent a whole state holds two for a moment, and what changes under a snapshot is there twice.
 uint64_t node_memory_for_states (uint64_t found, uint64_t histories);
 
@@ -22,7 +17,7 @@ uint64_t node_memory_ceiling (uint64_t found, uint64_t histories);
 typedef enum { NODE_CONSOLE_NONE, NODE_CONSOLE_PLAIN, NODE_CONSOLE_TLS } node_console_t;
 
 typedef struct {
-    uint64_t found_bytes;   // From node_memory_found.
+    uint64_t found_bytes;   // From dt_resources_memory.
     uint64_t states_bytes;  // The setting memory-max; 0 if it is to be derived.
     uint64_t history_bytes; // The setting history-bytes-total.
     bool has_peers;         // The node has an endpoint for other nodes.
@@ -63,9 +58,5 @@ typedef struct {
 // Divide the memory. The pools shrink to fit, but memory-max never does, because a node may already
 // hold that much data.
 node_memory_plan_t node_memory_plan (const node_memory_options_t *options);
-
-// Under `ulimit -v` or `-d`, give smaller stacks to all threads that the process starts from now on.
-// These limits count a whole stack, however little of it is used. For programs, not for libraries.
-void node_memory_limit_stacks (void);
 
 #endif // NODE_MEMORY_H

@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "dtkv/node/node_cgroup.h"
+#include "base/dt_resources_posix.h"
 #include "dtkv/node/node_memory.h"
 #include "tests/run_suite.h"
 
@@ -43,7 +43,7 @@ START_TEST (a_machine_without_containers_has_its_memory)
 {
     s_write ("/proc/meminfo", "MemTotal:        1024 kB\nMemFree: 5 kB\n");
     s_write ("/proc/self/cgroup", "0::/\n");
-    ck_assert_uint_eq (node_memory_found (s_root), 1024 * 1024);
+    ck_assert_uint_eq (dt_resources_memory (s_root), 1024 * 1024);
 }
 END_TEST
 
@@ -52,11 +52,11 @@ START_TEST (the_least_limit_of_the_groups_around_counts)
     s_write ("/proc/meminfo", "MemTotal: 1024 kB\n");
     s_write ("/proc/self/cgroup", "0::/system.slice/dongting.service\n");
     s_write ("/sys/fs/cgroup/system.slice/dongting.service/memory.max", "max\n");
-    ck_assert_uint_eq (node_memory_found (s_root), 1024 * 1024);
+    ck_assert_uint_eq (dt_resources_memory (s_root), 1024 * 1024);
     s_write ("/sys/fs/cgroup/system.slice/memory.max", "300000\n");
-    ck_assert_uint_eq (node_memory_found (s_root), 300000);
+    ck_assert_uint_eq (dt_resources_memory (s_root), 300000);
     s_write ("/sys/fs/cgroup/system.slice/dongting.service/memory.max", "200000\n");
-    ck_assert_uint_eq (node_memory_found (s_root), 200000);
+    ck_assert_uint_eq (dt_resources_memory (s_root), 200000);
 }
 END_TEST
 
@@ -65,7 +65,7 @@ START_TEST (the_older_groups_are_understood_from_inside_a_container)
     s_write ("/proc/meminfo", "MemTotal: 1024 kB\n");
     s_write ("/proc/self/cgroup", "5:cpu,cpuacct:/docker/abc\n4:memory:/docker/abc\n0::/\n");
     s_write ("/sys/fs/cgroup/memory/memory.limit_in_bytes", "500000\n");
-    ck_assert_uint_eq (node_memory_found (s_root), 500000);
+    ck_assert_uint_eq (dt_resources_memory (s_root), 500000);
 }
 END_TEST
 
@@ -73,9 +73,9 @@ START_TEST (a_limit_on_tasks_is_found)
 {
     s_write ("/proc/self/cgroup", "0::/pod/box\n");
     s_write ("/sys/fs/cgroup/pod/box/pids.max", "max\n");
-    ck_assert_uint_eq (node_cgroup_tasks (s_root), NODE_CGROUP_UNLIMITED);
+    ck_assert_uint_eq (dt_resources_tasks (s_root), DT_RESOURCES_UNLIMITED);
     s_write ("/sys/fs/cgroup/pod/pids.max", "100\n");
-    ck_assert_uint_eq (node_cgroup_tasks (s_root), 100);
+    ck_assert_uint_eq (dt_resources_tasks (s_root), 100);
 }
 END_TEST
 
@@ -85,9 +85,9 @@ START_TEST (memory_high_is_a_limit)
     s_write ("/proc/self/cgroup", "0::/pod/box\n");
     s_write ("/sys/fs/cgroup/pod/box/memory.max", "500000\n");
     s_write ("/sys/fs/cgroup/pod/box/memory.high", "max\n");
-    ck_assert_uint_eq (node_memory_found (s_root), 500000);
+    ck_assert_uint_eq (dt_resources_memory (s_root), 500000);
     s_write ("/sys/fs/cgroup/pod/memory.high", "400000\n");
-    ck_assert_uint_eq (node_memory_found (s_root), 400000);
+    ck_assert_uint_eq (dt_resources_memory (s_root), 400000);
 }
 END_TEST
 
@@ -95,13 +95,13 @@ START_TEST (the_lowest_cpu_quota_counts_rounded_up)
 {
     s_write ("/proc/self/cgroup", "0::/pod/box\n");
     s_write ("/sys/fs/cgroup/pod/box/cpu.max", "max 100000\n");
-    ck_assert_uint_eq (node_cgroup_processors (s_root), NODE_CGROUP_UNLIMITED);
+    ck_assert_uint_eq (dt_resources_processors (s_root), DT_RESOURCES_UNLIMITED);
     s_write ("/sys/fs/cgroup/pod/box/cpu.max", "400000 50000\n");
-    ck_assert_uint_eq (node_cgroup_processors (s_root), 8);
+    ck_assert_uint_eq (dt_resources_processors (s_root), 8);
     s_write ("/sys/fs/cgroup/pod/cpu.max", "250000 100000\n");
-    ck_assert_uint_eq (node_cgroup_processors (s_root), 3);
+    ck_assert_uint_eq (dt_resources_processors (s_root), 3);
     s_write ("/sys/fs/cgroup/cpu.max", "10000 100000\n");
-    ck_assert_uint_eq (node_cgroup_processors (s_root), 1);
+    ck_assert_uint_eq (dt_resources_processors (s_root), 1);
 }
 END_TEST
 
@@ -110,20 +110,20 @@ START_TEST (a_cpu_quota_of_version_1_is_found_wherever_it_is_mounted)
     s_write ("/proc/self/cgroup", "6:cpuset:/other\n5:cpu,cpuacct:/docker/abc/unit\n0::/\n");
     s_write ("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n");
     s_write ("/sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
-    ck_assert_uint_eq (node_cgroup_processors (s_root), NODE_CGROUP_UNLIMITED);
+    ck_assert_uint_eq (dt_resources_processors (s_root), DT_RESOURCES_UNLIMITED);
     s_write ("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "600000\n");
-    ck_assert_uint_eq (node_cgroup_processors (s_root), 6);
+    ck_assert_uint_eq (dt_resources_processors (s_root), 6);
     s_write ("/proc/self/mountinfo",
              "37 36 0:33 /docker/abc /cg/cpu,cpuacct rw shared:9 - cgroup cgroup rw,cpu,cpuacct\n");
     s_write ("/cg/cpu,cpuacct/unit/cpu.cfs_quota_us", "200000\n");
     s_write ("/cg/cpu,cpuacct/unit/cpu.cfs_period_us", "100000\n");
-    ck_assert_uint_eq (node_cgroup_processors (s_root), 2);
+    ck_assert_uint_eq (dt_resources_processors (s_root), 2);
 }
 END_TEST
 
 START_TEST (what_is_not_known_is_no_limit)
 {
-    ck_assert_uint_eq (node_memory_found (s_root), 0);
+    ck_assert_uint_eq (dt_resources_memory (s_root), 0);
     ck_assert_uint_eq (node_memory_for_states (0, 1000), 0);
 }
 END_TEST

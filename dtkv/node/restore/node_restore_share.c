@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "base/dt_resources_posix.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/node/node_memory.h"
 #include "storage/node/group_catalog.h"
@@ -199,7 +200,7 @@ void node_restore_share_warn (const node_restore_share_t *self, bool has_group)
 {
     const node_config_t *config = self->config;
     const node_memory_plan_t plan =
-        node_memory_plan (&(node_memory_options_t){.found_bytes = node_memory_found (""),
+        node_memory_plan (&(node_memory_options_t){.found_bytes = dt_resources_memory (""),
                                                    .states_bytes = config->memory_max,
                                                    .history_bytes = config->history_bytes_total});
     if (plan.states_bytes > 0 && self->memory_bytes >= plan.states_bytes) {

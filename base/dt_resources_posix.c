@@ -1,11 +1,17 @@
-#include "dtkv/node/node_cgroup.h"
+#include "base/dt_resources_posix.h"
 
 #include <ctype.h>
+#include <inttypes.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <sys/sysinfo.h>
+
+enum { LINE_BYTES = 512, STACK_BYTES = 1024 * 1024 };
 
 // Reads the limit that the files of one group's directory set.
 typedef uint64_t (s_limit_fn) (const char *directory);
@@ -29,11 +35,11 @@ static uint64_t s_read_number (const char *directory, const char *name, int posi
     char path[PATH_MAX];
     char word[32] = "";
     if (snprintf (path, sizeof path, "%s/%s", directory, name) >= (int) sizeof path) {
-        return NODE_CGROUP_UNLIMITED;
+        return DT_RESOURCES_UNLIMITED;
     }
     FILE *file = fopen (path, "re");
     if (!file) {
-        return NODE_CGROUP_UNLIMITED;
+        return DT_RESOURCES_UNLIMITED;
     }
     bool found = true;
     for (int i = 0; found && i <= position; i++) {
@@ -41,7 +47,7 @@ static uint64_t s_read_number (const char *directory, const char *name, int posi
     }
     (void) fclose (file);
     return found && isdigit ((unsigned char) word[0]) ? strtoull (word, NULL, 10)
-                                                      : NODE_CGROUP_UNLIMITED;
+                                                      : DT_RESOURCES_UNLIMITED;
 }
 
 static uint64_t s_memory_v1 (const char *directory)
@@ -57,9 +63,9 @@ static uint64_t s_memory_v2 (const char *directory)
 
 static uint64_t s_processors (uint64_t quota_us, uint64_t period_us)
 {
-    if (quota_us == NODE_CGROUP_UNLIMITED || quota_us == 0 || period_us == NODE_CGROUP_UNLIMITED ||
-        period_us == 0) {
-        return NODE_CGROUP_UNLIMITED;
+    if (quota_us == DT_RESOURCES_UNLIMITED || quota_us == 0 ||
+        period_us == DT_RESOURCES_UNLIMITED || period_us == 0) {
+        return DT_RESOURCES_UNLIMITED;
     }
     return (quota_us - 1) / period_us + 1;
 }
@@ -113,7 +119,7 @@ static uint64_t s_of_ancestors (const s_hierarchy_t *self, const char *root, con
     char directory[PATH_MAX];
     if (snprintf (directory, sizeof directory, "%s%s%s", root, mount, group) >=
         (int) sizeof directory) {
-        return NODE_CGROUP_UNLIMITED;
+        return DT_RESOURCES_UNLIMITED;
     }
     char *below_mount = directory + strlen (root) + strlen (mount);
     uint64_t least = self->limit (directory);
@@ -129,7 +135,7 @@ static uint64_t s_of_ancestors (const s_hierarchy_t *self, const char *root, con
 // "ID PARENT DEVICE SUBTREE MOUNT OPTIONS... - TYPE SOURCE CONTROLLERS".
 static uint64_t s_of_mounts (const s_hierarchy_t *self, const char *root, const char *group)
 {
-    uint64_t least = NODE_CGROUP_UNLIMITED;
+    uint64_t least = DT_RESOURCES_UNLIMITED;
     FILE *file = s_open (root, "/proc/self/mountinfo");
     char *line = NULL;
     size_t capacity = 0;
@@ -161,7 +167,7 @@ static uint64_t s_of_hierarchy (const s_hierarchy_t *self, const char *root)
 {
     char line[PATH_MAX];
     char usual_mount[64];
-    uint64_t least = NODE_CGROUP_UNLIMITED;
+    uint64_t least = DT_RESOURCES_UNLIMITED;
     FILE *file = s_open (root, "/proc/self/cgroup");
     snprintf (usual_mount, sizeof usual_mount, "/sys/fs/cgroup/%s", self->controller);
     while (file && fgets (line, sizeof line, file)) {
@@ -183,20 +189,72 @@ static uint64_t s_of_hierarchy (const s_hierarchy_t *self, const char *root)
     return least;
 }
 
-uint64_t node_cgroup_memory (const char *root)
+static uint64_t s_of_cgroup (const char *root)
 {
     return s_least (s_of_hierarchy (&(s_hierarchy_t){"memory", s_memory_v1}, root),
                     s_of_hierarchy (&(s_hierarchy_t){"", s_memory_v2}, root));
 }
 
-uint64_t node_cgroup_processors (const char *root)
+static uint64_t s_of_machine (const char *root)
+{
+    char line[PATH_MAX];
+    uint64_t kib = 0;
+    snprintf (line, sizeof line, "%s/proc/meminfo", root);
+    FILE *file = fopen (line, "re");
+    while (file && kib == 0 && fgets (line, LINE_BYTES, file)) {
+        if (sscanf (line, "MemTotal: %" SCNu64 " kB", &kib) != 1) {
+            kib = 0;
+        }
+    }
+    if (file) {
+        fclose (file);
+    }
+    struct sysinfo info;
+    if (kib == 0 && !*root && sysinfo (&info) == 0) { // a chroot without /proc
+        return (uint64_t) info.totalram * info.mem_unit;
+    }
+    return kib > 0 ? kib * 1024 : UINT64_MAX;
+}
+
+static uint64_t s_of_process (void)
+{
+    uint64_t least = UINT64_MAX;
+    struct rlimit limit;
+    if (getrlimit (RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+        least = s_least (least, limit.rlim_cur);
+    }
+    if (getrlimit (RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+        least = s_least (least, limit.rlim_cur);
+    }
+    return least;
+}
+
+uint64_t dt_resources_memory (const char *root)
+{
+    uint64_t least = s_least (s_of_machine (root), s_of_cgroup (root));
+    least = s_least (least, s_of_process ());
+    return least == UINT64_MAX ? 0 : least;
+}
+
+uint64_t dt_resources_processors (const char *root)
 {
     return s_least (s_of_hierarchy (&(s_hierarchy_t){"cpu", s_processors_v1}, root),
                     s_of_hierarchy (&(s_hierarchy_t){"", s_processors_v2}, root));
 }
 
-uint64_t node_cgroup_tasks (const char *root)
+uint64_t dt_resources_tasks (const char *root)
 {
     return s_least (s_of_hierarchy (&(s_hierarchy_t){"pids", s_tasks}, root),
                     s_of_hierarchy (&(s_hierarchy_t){"", s_tasks}, root));
+}
+
+void dt_resources_limit_stacks (void)
+{
+    pthread_attr_t attributes;
+    if (s_of_process () != UINT64_MAX && pthread_attr_init (&attributes) == 0) {
+        if (pthread_attr_setstacksize (&attributes, STACK_BYTES) == 0) {
+            (void) pthread_setattr_default_np (&attributes);
+        }
+        pthread_attr_destroy (&attributes);
+    }
 }
