@@ -13,6 +13,7 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "base/dt_heap_posix.h"
+#include "base/dt_resources_posix.h"
 #include "base/dt_streams_posix.h"
 #include "base/dt_version.h"
 #include "dtkv/etcd/api/etcd_methods.h"
@@ -307,6 +308,7 @@ static int s_serve (dtetcd_t *self)
 static int s_run (dtetcd_t *self)
 {
     dt_heap_keep ();
+    dt_resources_limit_stacks ();
     // One thread serves everybody: it must not wait for whoever reads the log.
     dt_log_queue_t *lines = dt_log_queue_new (&self->env, dt_log_take_to_stderr, NULL);
     dt_env_posix_log_through (&self->env, lines);

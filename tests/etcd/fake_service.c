@@ -23,7 +23,7 @@ void fake_service_init (fake_service_t *self,
                         etcd_session_t *(*begin) (etcd_service_t *, void (*) (void *), void *) )
 {
     *self = (fake_service_t){0};
-    etcd_shares_init (&self->shares);
+    etcd_shares_init (&self->shares, 0);
     self->service.shares = &self->shares;
     self->service.loop = tcp_loop_new (fake_env ());
     self->service.router = etcd_router_new (fake_tables);

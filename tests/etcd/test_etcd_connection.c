@@ -31,7 +31,7 @@ static int s_connect (void)
     ck_assert_int_eq (socketpair (AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     s_service = (etcd_service_t){.loop = tcp_loop_new (fake_env ()),
                                  .router = etcd_router_new (fake_tables)};
-    etcd_shares_init (&s_shares);
+    etcd_shares_init (&s_shares, 0);
     s_service.shares = &s_shares;
     s_service.limits = ETCD_REQUEST_LIMITS_DEFAULT;
     etcd_arena_init (&s_service.arena);

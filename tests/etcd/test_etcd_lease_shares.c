@@ -121,7 +121,7 @@ static void s_setup (void)
     s_asked = s_answered = 0;
     s_limits_code = 0;
     s_store = (etcd_store_t){.home = &s_store, .client = (dt_client_t *) &s_store};
-    etcd_shares_init (&s_store.shares);
+    etcd_shares_init (&s_store.shares, 0);
     s_store.shares.has_teams = true;
     s_alice = etcd_shares_open (&s_store.shares, ETCD_ACCOUNT_USER "alice");
     s_bob = etcd_shares_open (&s_store.shares, ETCD_ACCOUNT_USER "bob");

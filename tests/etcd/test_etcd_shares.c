@@ -10,7 +10,7 @@
 START_TEST (a_greedy_account_leaves_a_share_and_can_still_finish)
 {
     etcd_shares_t shares;
-    etcd_shares_init (&shares);
+    etcd_shares_init (&shares, 0);
     etcd_payer_t greedy = {etcd_shares_open (&shares, "greedy"), false};
     etcd_payer_t modest = {etcd_shares_open (&shares, "modest"), false};
     etcd_payer_t renews = {etcd_shares_open (&shares, "greedy"), true};
@@ -111,7 +111,7 @@ START_TEST (users_other_than_root_are_teams_and_all_their_leases_count)
 {
     const protocol_pool_t leases = PROTOCOL_POOL_GATEWAY_LEASES;
     etcd_shares_t shares;
-    etcd_shares_init (&shares);
+    etcd_shares_init (&shares, 0);
     etcd_account_t user = {.name = (char[]){"user a"}}, root = {.name = (char[]){"user root"}};
     ck_assert (!etcd_shares_is_team (&shares, &user));
     shares.has_teams = true;
@@ -129,6 +129,20 @@ START_TEST (users_other_than_root_are_teams_and_all_their_leases_count)
 }
 END_TEST
 
+START_TEST (unread_responses_of_others_count_against_the_memory_for_ranges)
+{
+    etcd_shares_t shares;
+    etcd_shares_init (&shares, 1024 * MIB);
+    etcd_account_t deaf = {0}, reader = {0};
+    shares.payer.account = &reader;
+    ck_assert_uint_eq (etcd_shares_response_bytes_max (&shares), 192 * MIB);
+    etcd_shares_charge (&shares, (etcd_payer_t){&deaf, false}, BYTES, 500 * MIB);
+    ck_assert (etcd_shares_may_read_on (&shares));
+    etcd_shares_charge (&shares, shares.payer, PROTOCOL_POOL_GATEWAY_RANGE_BYTES, 12 * MIB);
+    ck_assert (!etcd_shares_may_read_on (&shares));
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("etcd_shares");
@@ -138,6 +152,7 @@ int main (void)
                          PROTOCOL_POOL_GATEWAY_CONNECTIONS, PROTOCOL_POOL_GATEWAY_RANGE_BYTES);
     tcase_add_test (tests, a_flood_of_logins_under_one_name_does_not_delay_another);
     tcase_add_test (tests, users_other_than_root_are_teams_and_all_their_leases_count);
+    tcase_add_test (tests, unread_responses_of_others_count_against_the_memory_for_ranges);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -8,9 +8,11 @@ from typing import Any
 
 import etcd_lib
 import lib
+from cluster import sanitized
 from etcd_lib import Gateway, Server
 from lib import Workspace, check, check_equal, until
 from helpers.access import Guarded
+from login_lib import Client
 from served import MIB, Relay
 
 LARGE = 400_000  # Three of these need more than one page.
@@ -159,6 +161,26 @@ def test_a_range_without_values_takes_none_from_the_node(workspace: Workspace) -
         {**whole, "keys_only": True, "sort_target": "VALUE", "sort_order": "ASCEND"}
     ):
         check_equal([row["key"] for row in rows], [coded(key) for key in ("k3", "k2", "k1")])
+
+
+class SmallGateway(Gateway):
+    def arguments(self) -> list[str]:
+        return [etcd_lib.need("prlimit"), f"--as={256 * MIB}", *super().arguments()]
+
+
+def test_a_response_must_fit_in_the_gateways_memory(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    if sanitized(workspace.build):
+        raise lib.Skipped("a sanitizer needs more address space")
+    gateway = SmallGateway(workspace, workspace.node().endpoint).start()
+    for number in range(10):
+        revision = put(gateway, f"k{number}", "v" * 1_000_000)
+    whole = {"key": coded("k"), "range_end": coded("l")}
+    for request in whole, {**whole, "revision": revision}:
+        answer = Client(gateway).do("kv/txn", success=[{"request_range": request}] * 4)
+        check_equal([len(each["response_range"]["kvs"]) for each in answer["responses"]], [10] * 4)
+        error = Client(gateway).error("kv/txn", success=[{"request_range": request}] * 100)
+        check("it has 256 MiB, which allows 48 MiB in a response" in error, error)
 
 
 if __name__ == "__main__":

@@ -354,6 +354,8 @@ def test_a_lease_needs_permission_on_its_keys(workspace: Workspace) -> None:
     check_equal(bob.error("lease/timetolive", ID=7, keys=True), DENIED)
     check_equal(bob.do("lease/timetolive", ID=7)["grantedTTL"], "600")
     check_equal([bob.error("lease/keepalive", ID=7), bob.error("lease/leases")], [DENIED, DENIED])
+    refusal = bob.send("lease/keepalive", ID=7)["error"]
+    check_equal([refusal["code"], refusal["grpc_code"]], [7, 7], "the codes of etcd 3.6 and 3.5")
     check_equal(ann.do("lease/keepalive", ID=7)["result"]["TTL"], "600")
     bob.do("lease/grant", ID=8, TTL=600)
     check_equal(ann.do("lease/leases")["leases"], [{"ID": "7"}, {"ID": "8"}])

@@ -194,14 +194,15 @@ typedef enum {
        "Open connections, from their first call on.", "The limit on open files, minus 100.", \
        "Calls on a further connection get `too many requests`.") \
     X (GATEWAY_BYTES, "gateway-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
-       "Requests, unread responses and watches, and 1 KiB for each open call or stream.", "1 GiB.", \
+       "Requests, unread responses and watches, and 1 KiB for each open call or stream.", \
+       "An eighth of the gateway's memory, at most 1 GiB.", \
        "New calls get `too many requests`, long responses time out, and watches pause.") \
     X (GATEWAY_REQUEST_BYTES, "gateway-request-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
-       "Requests that the nodes have not answered, at least 2.5 KiB for each.", "224 MiB.", \
-       "`too many requests`.") \
+       "Requests that the nodes have not answered, at least 2.5 KiB for each.", \
+       "A sixteenth of the gateway's memory, at most 224 MiB.", "`too many requests`.") \
     X (GATEWAY_RANGE_BYTES, "gateway-range-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
-       "The keys and values of ranges that are still being read.", "3 GiB.", \
-       "`too many requests`.") \
+       "The keys and values of ranges that are still being read, and 128 bytes for each key.", \
+       "A quarter of the gateway's memory, at most 3 GiB.", "`too many requests`.") \
     X (GATEWAY_WATCH_BYTES, "gateway-watch-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
        "5,000 bytes and its keys for each watched key or range. They count only if etcd has several users " \
        "besides `root`, and never for `root`.", "50 million bytes.", "The watch is cancelled.") \

@@ -336,7 +336,7 @@ static bool s_keeps_too_much (const etcd_feed_t *self)
 {
     return self->backlog &&
            ((self->backlog->next && self->backlog_bytes > ETCD_FEED_BACKLOG_BYTES_MAX) ||
-            *self->backlogs_bytes > ETCD_FEED_BACKLOGS_BYTES_MAX);
+            *self->backlogs_bytes > etcd_store_shares (self->store)->backlogs_bytes_max);
 }
 
 // Add a revision that was handed out. The readers that are farthest behind leave if it does not fit.

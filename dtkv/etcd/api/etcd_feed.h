@@ -23,10 +23,8 @@
 
 #include "dtkv/etcd/store/etcd_store.h"
 
-enum {
-    ETCD_FEED_BACKLOG_BYTES_MAX = 4 * 1024 * 1024,    // of one feed, unless it is a single revision
-    ETCD_FEED_BACKLOGS_BYTES_MAX = 128 * 1024 * 1024, // of all feeds of a gateway
-};
+// Of one feed, unless it is a single revision.
+enum { ETCD_FEED_BACKLOG_BYTES_MAX = 4 * 1024 * 1024 };
 
 typedef struct etcd_feed etcd_feed_t;
 typedef struct etcd_reader etcd_reader_t;

@@ -74,7 +74,7 @@ static void s_complete (s_txn_t *self);
 // Clients take etcd's own errors to mean that nothing was written, or that they may try again.
 static void s_fail_applied (s_txn_t *self, etcd_error_t error)
 {
-    char text[320];
+    char text[400];
     (void) snprintf (text, sizeof text,
                      "etcdserver: the transaction was applied at revision %" PRIu64
                      " (%s branch), but a range in its response could not be read: %s",
@@ -141,8 +141,9 @@ static void s_fail_or_prune (s_txn_t *self, etcd_error_t error)
 {
     if (!self->pruned && !self->is_single &&
         (error == ETCD_ERROR_COMPACTED || error == ETCD_ERROR_FUTURE_REVISION ||
-         error == ETCD_ERROR_RESPONSE_TOO_LARGE || error == ETCD_ERROR_REWRITE_TOO_LARGE ||
-         error == ETCD_ERROR_REQUEST_TOO_LARGE || error == ETCD_ERROR_TOO_DEEP)) {
+         error == ETCD_ERROR_RESPONSE_TOO_LARGE || error == ETCD_ERROR_RESPONSE_OVER_MEMORY ||
+         error == ETCD_ERROR_REWRITE_TOO_LARGE || error == ETCD_ERROR_REQUEST_TOO_LARGE ||
+         error == ETCD_ERROR_TOO_DEEP)) {
         s_prune (self);
     } else {
         s_fail (self, error);
@@ -193,7 +194,7 @@ static void s_on_done (void *user, const dt_result_t *result)
         }
         return;
     }
-    etcd_store_keep (result);
+    etcd_store_keep (result, 0);
     self->result = result;
     if (etcd_txn_plan_take (&self->plan, result)) {
         s_complete (self);

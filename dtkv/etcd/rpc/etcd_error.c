@@ -1,5 +1,6 @@
 #include "dtkv/etcd/rpc/etcd_error.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -85,6 +86,14 @@ static void s_log (const etcd_call_t *call, int code, dt_bytes_t message)
 const char *etcd_error_report (etcd_call_t *call, etcd_error_t error,
                                char text[ETCD_ERROR_TEXT_BYTES])
 {
+    if (error == ETCD_ERROR_RESPONSE_OVER_MEMORY) {
+        const etcd_shares_t *shares = call->link->service->shares;
+        (void) snprintf (text, ETCD_ERROR_TEXT_BYTES,
+                         "%s (it has %" PRIu64 " MiB, which allows %" PRIu64 " MiB in a response)",
+                         etcd_error_text (error), shares->memory_bytes >> 20,
+                         etcd_shares_response_bytes_max (shares) >> 20);
+        return text;
+    }
     const etcd_refusals_t *refusals = call->link->service->refusals;
     const dt_result_t *result = refusals ? refusals->result : NULL;
     const bool is_cause = result && etcd_error_of_result (result) == error;

@@ -61,6 +61,9 @@
        "work-ms")                                                                                  \
     X (RESPONSE_TOO_LARGE, INVALID_ARGUMENT,                                                       \
        "etcdserver: the response would exceed 2 GiB; read fewer keys in one request")              \
+    X (RESPONSE_OVER_MEMORY, INVALID_ARGUMENT,                                                     \
+       "etcdserver: the response is too large for the gateway's memory; read fewer keys in one "   \
+       "request, or give the gateway more memory")                                                 \
     X (REWRITE_TOO_LARGE, INVALID_ARGUMENT,                                                        \
        "etcdserver: the response would exceed 4 MiB, the limit for what a transaction reads "      \
        "between a put and a delete of the same key; split the transaction")                        \

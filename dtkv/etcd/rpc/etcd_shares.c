@@ -8,17 +8,40 @@
 #include "dtkv/etcd/rpc/etcd_list.h"
 
 #define AT(NAME) (PROTOCOL_POOL_GATEWAY_##NAME - ETCD_POOL_FIRST)
+#define MIB      (UINT64_C (1) << 20)
 
-void etcd_shares_init (etcd_shares_t *self)
+static uint64_t s_least (uint64_t one, uint64_t other)
 {
-    *self = (etcd_shares_t){.strangers.references = 1};
+    return one < other ? one : other;
+}
+
+// The pools take half of the memory. The other half is for the response that is being encoded, which
+// is counted only afterwards. In JSON and in a buffer that doubles, it may have twice the size of the ranges.
+void etcd_shares_init (etcd_shares_t *self, uint64_t memory_bytes)
+{
+    const uint64_t memory = memory_bytes ? memory_bytes : UINT64_MAX;
+    *self = (etcd_shares_t){.strangers.references = 1, .memory_bytes = memory};
     self->size[AT (CONNECTIONS)] = UINT32_MAX; // The gateway lowers it to its limit on open files.
-    self->size[AT (BYTES)] = UINT64_C (1) << 30;
+    self->size[AT (BYTES)] = s_least (1024 * MIB, memory / 8);
     // Seven eighths of what a store's client takes, so the rest is left for renewals and the gateway.
-    self->size[AT (REQUEST_BYTES)] = UINT64_C (224) << 20;
-    self->size[AT (RANGE_BYTES)] = UINT64_C (3) << 30; // A share holds the largest answer, 2 GiB.
-    self->size[AT (WATCH_BYTES)] = 50000000;           // A group's 10,000 streams (etcd_feed.c).
+    self->size[AT (REQUEST_BYTES)] = s_least (224 * MIB, memory / 16);
+    // At its full size, a share holds the largest answer, 2 GiB.
+    self->size[AT (RANGE_BYTES)] = s_least (3072 * MIB, memory / 4);
+    self->size[AT (WATCH_BYTES)] = 50000000; // A group's 10,000 streams (etcd_feed.c).
+    self->backlogs_bytes_max = s_least (128 * MIB, memory / 16);
     // The size of `gateway-leases` is the group's sessions-max, which the first lease looks up.
+}
+
+uint64_t etcd_shares_response_bytes_max (const etcd_shares_t *self)
+{
+    return protocol_ledger_share (PROTOCOL_POOL_GATEWAY_RANGE_BYTES, self->size[AT (RANGE_BYTES)],
+                                  0, 0);
+}
+
+bool etcd_shares_may_read_on (const etcd_shares_t *self)
+{
+    return !etcd_shares_is_over (self, self->payer, PROTOCOL_POOL_GATEWAY_RANGE_BYTES, 0) &&
+           self->used[AT (RANGE_BYTES)] + self->used[AT (BYTES)] < self->memory_bytes / 2;
 }
 
 etcd_account_t *etcd_shares_open (etcd_shares_t *self, const char *name)

@@ -13,6 +13,8 @@ enum {
     ETCD_POOLS = PROTOCOL_POOL_GATEWAY_LOGINS - ETCD_POOL_FIRST, // etcd_password.h has the logins.
     // The least that a request to the nodes costs. So the pool also limits their number.
     ETCD_REQUEST_COST_MIN = 2560,
+    // What a key of a range counts as, besides its page: it has a row, and is longer in a response.
+    ETCD_ROW_COST = 128,
     // What an account that is over a share may still use for renewals and releases.
     ETCD_FINISHING_BYTES = 16 << 20,
 };
@@ -33,6 +35,8 @@ typedef struct {
 
 // It must not be moved.
 typedef struct etcd_shares {
+    uint64_t memory_bytes;       // That the gateway has.
+    uint64_t backlogs_bytes_max; // Of the events that all feeds keep for slow watches.
     uint64_t size[ETCD_POOLS];
     uint64_t used[ETCD_POOLS];
     // The same, without what an account has beyond the largest share. One huge answer can take an account
@@ -49,7 +53,15 @@ typedef struct etcd_shares {
     bool has_teams; // A login is required, and there are several users besides root.
 } etcd_shares_t;
 
-void etcd_shares_init (etcd_shares_t *self);
+// Size the pools for a gateway with so much memory; 0 if that is not known.
+void etcd_shares_init (etcd_shares_t *self, uint64_t memory_bytes);
+
+// The most that the ranges of one response may count as, even if nobody else reads.
+uint64_t etcd_shares_response_bytes_max (const etcd_shares_t *self);
+
+// Whether the present payer may fetch another page of a range. Unread responses count too, because each
+// account may have one beyond its share.
+bool etcd_shares_may_read_on (const etcd_shares_t *self);
 
 // A reference to the account with a name, or to a new one if the name is NULL.
 etcd_account_t *etcd_shares_open (etcd_shares_t *self, const char *name);

@@ -51,9 +51,10 @@ static void s_write_error (etcd_call_t *call)
 {
     const char *text = call->text ? call->text : "";
     if (call->route && call->route->method->streams && call->heard) {
+        // etcd has `code` since 3.6, and had the other fields before. Clients read one or the other.
         dt_buffer_printf (&call->out,
-                          "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":", call->code,
-                          s_status (call->code));
+                          "{\"error\":{\"code\":%d,\"grpc_code\":%d,\"http_code\":%d,\"message\":",
+                          call->code, call->code, s_status (call->code));
         etcd_json_write_text (&call->out, text, strlen (text));
         dt_buffer_printf (&call->out, ",\"http_status\":\"%s\"}}\n",
                           http_status_str (s_status (call->code)));

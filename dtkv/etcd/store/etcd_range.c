@@ -5,6 +5,7 @@
 
 enum {
     S_ATTEMPTS_MAX = 8,
+    S_REPLY_BYTES_MAX = 4 * 1024 * 1024,
 };
 
 // No client takes an answer of more than 2 GiB.
@@ -162,12 +163,6 @@ etcd_error_t etcd_range_error (const Etcdserverpb__RangeRequest *request, const 
                : etcd_error_of_result (result);
 }
 
-static bool s_is_over_share (const etcd_range_t *self)
-{
-    const etcd_shares_t *shares = etcd_store_shares (self->store);
-    return etcd_shares_is_over (shares, shares->payer, PROTOCOL_POOL_GATEWAY_RANGE_BYTES, 0);
-}
-
 static void s_on_page (void *user, const dt_result_t *result)
 {
     etcd_range_t *self = user;
@@ -185,14 +180,22 @@ static void s_on_page (void *user, const dt_result_t *result)
         return;
     }
     dt_buffer_append (&self->pages, &result, sizeof result);
-    etcd_store_keep (result);
+    const size_t rows = self->rows.count;
     self->bytes += result->body.bytes;
     self->is_complete = etcd_range_take (self, result);
+    etcd_store_keep (result, self->rows.count - rows);
+    const etcd_shares_t *shares = etcd_store_shares (self->store);
+    const uint64_t bytes = self->bytes + self->other_bytes;
+    // With a margin for the transaction's own reply, so that it never fills the share by itself.
+    const uint64_t cost =
+        bytes + (self->rows.count + self->other_rows) * ETCD_ROW_COST + S_REPLY_BYTES_MAX;
     const bool ends = self->is_complete || self->by_page;
     const bool may_grow = !ends || self->other_bytes > 0;
-    if (may_grow && self->bytes + self->other_bytes > S_BYTES_MAX) {
+    if (may_grow && bytes > S_BYTES_MAX) {
         self->done (self->user, false, ETCD_ERROR_RESPONSE_TOO_LARGE);
-    } else if (may_grow && s_is_over_share (self)) {
+    } else if (may_grow && cost > etcd_shares_response_bytes_max (shares)) {
+        self->done (self->user, false, ETCD_ERROR_RESPONSE_OVER_MEMORY);
+    } else if (may_grow && !etcd_shares_may_read_on (shares)) {
         self->done (self->user, false, ETCD_ERROR_TOO_MANY_REQUESTS);
     } else if (ends) {
         self->done (self->user, true, 0);

@@ -45,7 +45,8 @@ typedef struct {
     size_t earlier;              // of these, that came before it
     bool by_page;                // Each fetch ends after one page, and never begins again.
     bool is_complete;            // The last page that is needed was fetched.
-    uint64_t other_bytes;        // In the other ranges of the same response.
+    uint64_t other_bytes;        // In the other ranges of the same response,
+    uint64_t other_rows;         // and their rows.
     etcd_range_done_t *done;
     void *user;
 } etcd_range_t;

@@ -7,6 +7,7 @@
 #include <sys/epoll.h>
 
 #include "base/dt_memory.h"
+#include "base/dt_resources_posix.h"
 #include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/calls/client_track.h"
 #include "dtkv/client/dt_client_poll.h"
@@ -197,7 +198,7 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     self->own_home = home ? s_new (loop, home, options) : NULL;
     self->home = options->home ? options->home : self->own_home ? self->own_home : self;
     if (!options->home) {
-        etcd_shares_init (&self->home->shares);
+        etcd_shares_init (&self->home->shares, dt_resources_memory (""));
         self->home->refusals = dt_zalloc (1, sizeof (etcd_refusals_t));
         self->home->refusals->env = self->env;
     }

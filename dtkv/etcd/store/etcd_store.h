@@ -90,8 +90,9 @@ void etcd_store_asked (etcd_store_ask_t *ask, int rc);
                                     : DT_CLOSED);                                                  \
     } while (0)
 
-// An answer lives until `done` returns, or longer: what is kept has to be let go.
-void etcd_store_keep (const dt_result_t *result);
+// An answer lives until `done` returns, or longer: what is kept has to be let go. It is charged
+// for its body, and for so many rows that were made of it.
+void etcd_store_keep (const dt_result_t *result, size_t rows);
 void etcd_store_let_go (const dt_result_t *result);
 
 // Who uses how much of the gateway. Requests and kept answers are charged to its current payer.

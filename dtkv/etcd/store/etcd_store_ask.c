@@ -21,7 +21,7 @@ struct etcd_store_ask {
     protocol_changed_t changed; // What the reply says about the root.
     uint8_t *bytes;             // `inline_bytes`, or owned
     etcd_payer_t payer;         // It holds a reference to its account.
-    int64_t cost;               // What that is charged until the reply is handed out.
+    int64_t cost;               // What that is charged for the request, and then for a kept reply.
     bool handed_out;            // `done` runs
     bool kept;                  // longer than that
     uint8_t inline_bytes[S_INLINE_BYTES];
@@ -126,12 +126,13 @@ static etcd_store_ask_t *s_ask_of (const dt_result_t *result)
     return (etcd_store_ask_t *) ((uint8_t *) result - offsetof (etcd_store_ask_t, result));
 }
 
-void etcd_store_keep (const dt_result_t *result)
+void etcd_store_keep (const dt_result_t *result, size_t rows)
 {
     etcd_store_ask_t *ask = s_ask_of (result);
     ask->kept = true;
+    ask->cost = (int64_t) (result->body.bytes + rows * ETCD_ROW_COST);
     etcd_shares_charge (etcd_store_shares (ask->store), ask->payer,
-                        PROTOCOL_POOL_GATEWAY_RANGE_BYTES, (int64_t) result->body.bytes);
+                        PROTOCOL_POOL_GATEWAY_RANGE_BYTES, ask->cost);
 }
 
 etcd_shares_t *etcd_store_shares (const etcd_store_t *self)
@@ -144,7 +145,7 @@ void etcd_store_let_go (const dt_result_t *result)
     etcd_store_ask_t *ask = s_ask_of (result);
     ask->kept = false;
     etcd_shares_charge (etcd_store_shares (ask->store), ask->payer,
-                        PROTOCOL_POOL_GATEWAY_RANGE_BYTES, -(int64_t) result->body.bytes);
+                        PROTOCOL_POOL_GATEWAY_RANGE_BYTES, -ask->cost);
     if (!ask->handed_out) {
         s_ask_destroy (ask);
     }

@@ -279,8 +279,11 @@ etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first)
 void etcd_txn_plan_fetch (const etcd_txn_plan_t *self, etcd_range_t *range, etcd_range_done_t *done,
                           void *user)
 {
-    for (size_t i = 0; self->is_large && i < self->count; i++) {
-        range->other_bytes += self->reads[i].range.bytes + self->reads[i].copy.bytes;
+    for (size_t i = 0; i < self->count; i++) {
+        const etcd_txn_read_t *read = &self->reads[i];
+        range->other_bytes += read->range.bytes + read->copy.bytes;
+        range->other_rows += &read->range == range ? 0 : read->range.rows.count;
+        range->other_rows += read->copy.rows.count;
     }
     etcd_range_fetch (range, done, user);
 }
