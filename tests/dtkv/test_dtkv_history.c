@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "dtkv/core/tree/dtkv_history.h"
+#include "raft/machine/raft_pacer.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
@@ -164,6 +165,56 @@ START_TEST (diff_tells_what_became_of_each_node_in_pages)
     ck_assert_int_eq (s_diff ("", 0, 0, 9, "d.a"), DTKV_SUCCESS);
     ck_assert_str_eq (kv_reply (&s_kv),
                       "[[[1 \"d.c\" nil [0 \"5\"]] [1 \"e\" nil [0 \"4\"]]] nil]");
+}
+END_TEST
+
+static uint64_t s_work_ns;
+
+static void s_add_work (raft_pacer_t *pacer, uint64_t work_ns)
+{
+    (void) pacer;
+    s_work_ns += work_ns;
+}
+
+// Page through the changes of so many keys while others are written, and read each key's past.
+// Returns the work.
+static uint64_t s_read_past (char top, unsigned keys)
+{
+    static raft_pacer_t pacer = {.report = s_add_work};
+    const char directory[] = {top, 0};
+    char path[32], after[32] = "", expected[160];
+    uint64_t indexes[2];
+    for (int round = 0; round < 2; round++) {
+        for (unsigned i = 0; i < keys; i++) {
+            snprintf (path, sizeof path, "%c.%05u", top, i * 7919 % keys);
+            kv_put (&s_kv, path, round ? "new" : "old", PROTOCOL_FLAG_PARENTS);
+        }
+        indexes[round] = s_kv.outcome.index;
+    }
+    s_work_ns = 0;
+    dtkv_store_set_pacer (s_kv.store, &pacer);
+    for (unsigned i = 0; i < keys; i++) {
+        snprintf (path, sizeof path, "%c.%05u", top, i);
+        kv_put (&s_kv, path, "later", 0);
+        ck_assert_int_eq (s_get_at (path, indexes[0], 0), DTKV_SUCCESS);
+        ck_assert_str_eq (kv_reply (&s_kv), "[0 \"old\"]");
+        ck_assert_int_eq (s_diff (directory, indexes[0], indexes[1], 1, i ? after : NULL), 0);
+        snprintf (after, sizeof after, i + 1 < keys ? "\"%s\"" : "nil", path);
+        snprintf (expected, sizeof expected, "[[[3 \"%s\" [0 \"old\"] [0 \"new\"]]] %s]", path,
+                  after);
+        ck_assert_str_eq (kv_reply (&s_kv), expected);
+        strcpy (after, path);
+    }
+    return s_work_ns;
+}
+
+START_TEST (reading_the_past_takes_linear_work)
+{
+    dtkv_store_destroy (&s_kv.store);
+    s_kv.store = dtkv_store_new (
+        &(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .history_bytes_max = 64 << 20});
+    const uint64_t few_ns = s_read_past ('a', 1500);
+    ck_assert_uint_lt (s_read_past ('b', 6000), 6 * few_ns);
 }
 END_TEST
 
@@ -565,6 +616,7 @@ int main (void)
     tcase_add_test (facts, a_value_replaced_in_place_is_told_with_its_new_ttl);
     tcase_add_test (facts, what_is_still_to_come_cannot_be_read);
     tcase_add_test (facts, diff_tells_what_became_of_each_node_in_pages);
+    tcase_add_test (facts, reading_the_past_takes_linear_work);
     tcase_add_test (facts, diff_between_indexes_the_wrong_way_round_is_empty);
     tcase_add_test (facts, what_began_before_the_history_is_never_told_in_part);
     suite_add_tcase (suite, facts);

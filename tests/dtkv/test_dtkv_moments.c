@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/machine/raft_pacer.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -162,6 +163,32 @@ START_TEST (an_index_whose_own_time_was_wrong_is_refused)
 }
 END_TEST
 
+static void s_fail_at_report (raft_pacer_t *pacer, uint64_t work_ns)
+{
+    (void) pacer;
+    ck_abort_msg ("the diff has taken %" PRIu64 " ns of work", work_ns);
+}
+
+START_TEST (a_later_page_places_only_the_new_writes)
+{
+    const uint64_t index = s_put (2, "b.k");
+    s_put (3, "b.n.k");
+    for (int i = 0; i < 5000; i++) {
+        char path[16];
+        snprintf (path, sizeof path, "c.%d", i);
+        s_put (3, path);
+    }
+    s_decide ("['b.k' 'v'] ['c.beside' 'v']");
+    s_commit ();
+    ck_assert_int_eq (s_diff (index, 1), 2);
+    s_put (3, "b.n.later");
+    raft_pacer_t pacer = {.report = s_fail_at_report};
+    dtkv_store_set_pacer (s_world->groups[3].store, &pacer);
+    ck_assert_int_eq (s_diff (index, 1), 3);
+    dtkv_store_set_pacer (s_world->groups[3].store, NULL);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("moments");
@@ -171,6 +198,7 @@ int main (void)
     tcase_add_test (tcase, a_write_by_a_clock_that_was_ahead_is_not_placed);
     tcase_add_test (tcase, a_write_by_a_clock_that_was_behind_is_not_placed);
     tcase_add_loop_test (tcase, an_index_whose_own_time_was_wrong_is_refused, 0, 2);
+    tcase_add_test (tcase, a_later_page_places_only_the_new_writes);
     Suite *suite = suite_create ("dtkv_moments");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

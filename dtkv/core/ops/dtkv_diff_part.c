@@ -14,6 +14,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_past.h"
 #include "dtkv/core/tree/dtkv_stays.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -82,6 +83,7 @@ dtkv_moments_t dtkv_view_moments (const dtkv_view_t *view, msgpack_slice_t path)
                             .group = view->tree->group_id,
                             .path = path,
                             .applied_index = view->applied_index,
+                            .walks = &view->pasts->walks,
                             .pacer = view->tree->pacer};
 }
 

@@ -1,19 +1,41 @@
 // get_at and diff: what was, out of the history.
 
-#include <stdlib.h>
-
-#include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_event_order.h"
+#include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_types.h"
 
-static bool s_is_at (const dtkv_event_t *event, const dtkv_path_t *path)
+enum { NEAR_EVENTS = 1024 }; // get_at looks through so many before it sorts the rest.
+
+static bool s_is_at (const dtkv_event_t *event, msgpack_slice_t path)
 {
-    return event->path_bytes == path->bytes && memcmp (event->path, path->data, path->bytes) == 0;
+    return event->path_bytes == path.bytes && memcmp (event->path, path.data, path.bytes) == 0;
+}
+
+// The first change of the path after the index; or NULL.
+static const dtkv_event_t *s_next_change (const dtkv_view_t *view, const dtkv_request_t *request)
+{
+    const dtkv_history_t *history = view->history;
+    const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    const uint64_t first = dtkv_history_find (history, request->scan.index);
+    for (uint64_t position = first; position < history->next; position++) {
+        if (position - first == NEAR_EVENTS) {
+            const dtkv_changes_t changes =
+                dtkv_pasts_get_subtree (view->pasts, history, &request->path, request->scan.index,
+                                        history->next, view->tree->pacer);
+            return changes.at < changes.end && s_is_at (changes.at->first, path) ? changes.at->first
+                                                                                 : NULL;
+        }
+        const dtkv_event_t *event = dtkv_history_at (history, position);
+        raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
+        if (s_is_at (event, path)) {
+            return event;
+        }
+    }
+    return NULL;
 }
 
 static void s_decode_get_at (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -29,17 +51,13 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
         msgpack_write_nil (reply);
         return DTKV_COMPACTED;
     }
-    bool meta = request->flags & PROTOCOL_FLAG_META;
-    uint64_t position = dtkv_history_find (history, request->scan.index);
-    for (; position < history->next; position++) {
-        // What was there before the first later change was there then.
-        const dtkv_event_t *event = dtkv_history_at (history, position);
-        raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
-        if (s_is_at (event, &request->path)) {
-            dtkv_image_write (reply, dtkv_event_before (event), event->before_bytes,
-                              !(request->flags & PROTOCOL_FLAG_NO_VALUES), meta);
-            return event->before_bytes ? DTKV_SUCCESS : DTKV_NOT_FOUND;
-        }
+    // What was there before the first later change was there then.
+    const dtkv_event_t *event = s_next_change (view, request);
+    if (event) {
+        dtkv_image_write (reply, dtkv_event_before (event), event->before_bytes,
+                          !(request->flags & PROTOCOL_FLAG_NO_VALUES),
+                          request->flags & PROTOCOL_FLAG_META);
+        return event->before_bytes ? DTKV_SUCCESS : DTKV_NOT_FOUND;
     }
     return dtkv_get (&(dtkv_view_t){.tree = view->tree}, request, reply);
 }
@@ -48,33 +66,39 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
 
 enum { ONLY_MARKS = PROTOCOL_FLAG_PREVIOUS | PROTOCOL_FLAG_NO_VALUES };
 
-// Events of a subtree in order of path and time.
+// The events that are left for this page and the later ones, and others among them.
 typedef struct {
-    dtkv_sorted_t *events; // owned
-    size_t count;
+    dtkv_changes_t rest;
+    uint64_t until;    // The events from this position on are not wanted.
+    bool skips_mounts; // Nor are those of mount points.
 } s_changes_t;
 
 static s_changes_t s_collect (const dtkv_view_t *view, const dtkv_request_t *request,
                               const dtkv_diff_part_t *part)
 {
     const dtkv_history_t *history = view->history;
-    uint64_t first = dtkv_history_find (history, part->from);
-    uint64_t end = dtkv_history_find (history, part->to);
-    end = end < first ? first : end; // nothing lies between indexes the wrong way round
-    s_changes_t changes = {.events = dt_malloc ((end - first + 1) * sizeof *changes.events)};
-    for (uint64_t i = first; i < end; i++) {
-        const dtkv_event_t *event = dtkv_history_at (history, i);
-        raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
-        if (dtkv_path_is_below (event->path, event->path_bytes, request->path.data,
-                                request->path.bytes) &&
-            dtkv_path_compare (event->path, event->path_bytes, request->after.data,
-                               request->after.bytes) > 0 &&
-            (!request->scan.ticket.data || !dtkv_event_is_of_mount (event))) {
-            changes.events[changes.count++].event = event;
+    s_changes_t changes = {.until = dtkv_history_find (history, part->to),
+                           .skips_mounts = request->scan.ticket.data != NULL};
+    if (dtkv_history_find (history, part->from) < changes.until) {
+        changes.rest = dtkv_pasts_get_subtree (view->pasts, history, &request->path, part->from,
+                                               changes.until, view->tree->pacer);
+        dtkv_changes_skip (&changes.rest, request->after);
+    }
+    return changes;
+}
+
+// The next event that is wanted, which stays the first of the rest; or NULL.
+static const dtkv_event_t *s_peek (s_changes_t *self, raft_pacer_t *pacer)
+{
+    for (; self->rest.at < self->rest.end; self->rest.at++) {
+        const dtkv_event_t *event = self->rest.at->first;
+        raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
+        if (event->position < self->until &&
+            !(self->skips_mounts && dtkv_event_is_of_mount (event))) {
+            return event;
         }
     }
-    dtkv_events_sort (changes.events, changes.count, view->tree->pacer);
-    return changes;
+    return NULL;
 }
 
 // `part` is NULL unless the client merges this item with those of other parts.
@@ -106,11 +130,12 @@ static void s_add_secret (void *table, protocol_type_t member, const void *name,
 
 // Write an item with all names that one `%types` key listed as secret before any of its changes. If there
 // are too many, it marks the directory. False if there are none.
-static bool s_write_marks (const dtkv_view_t *view, s_changes_t changes, dt_buffer_t *out)
+static bool s_write_marks (const dtkv_view_t *view, dtkv_changes_t changes, dt_buffer_t *out)
 {
     protocol_types_t table = {0};
-    for (size_t i = 0; i < changes.count && table.names.bytes <= PROTOCOL_TYPES_PART_BYTES; i++) {
-        const dtkv_event_t *event = changes.events[i].event;
+    for (const dtkv_changed_t *each = changes.at;
+         each < changes.end && table.names.bytes <= PROTOCOL_TYPES_PART_BYTES; each++) {
+        const dtkv_event_t *event = each->first;
         msgpack_cursor_t image = dtkv_cursor_of (dtkv_event_before (event), event->before_bytes);
         (void) msgpack_cursor_array (&image);
         (void) msgpack_cursor_uint (&image);
@@ -132,7 +157,7 @@ static bool s_write_marks (const dtkv_view_t *view, s_changes_t changes, dt_buff
     if (has_marks) {
         msgpack_write_array (out, 4);
         msgpack_write_uint (out, DTKV_DIFF_REMOVED);
-        msgpack_write_bin (out, changes.events->event->path, changes.events->event->path_bytes);
+        msgpack_write_bin (out, changes.at->first->path, changes.at->first->path_bytes);
         msgpack_write_array (out, 2);
         msgpack_write_uint (out, 0);
         msgpack_write_bin (out, json.data, (uint32_t) json.bytes);
@@ -169,21 +194,23 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
     dt_buffer_t items = {0};
     uint32_t count = 0;
     const dtkv_event_t *more = NULL; // the last one of the page, if there are others behind it
-    for (size_t i = 0; i < changes.count && !more;) {
-        size_t end = dtkv_events_path_end (changes.events, changes.count, i);
-        const dtkv_event_t *first = changes.events[i].event;
-        const dtkv_event_t *last = changes.events[end - 1].event;
+    for (const dtkv_event_t *next = s_peek (&changes, view->tree->pacer); next && !more;) {
+        const dtkv_event_t *first = next, *last;
+        dtkv_changes_t own = {.at = changes.rest.at};
+        do {
+            last = next;
+            own.end = ++changes.rest.at;
+            next = s_peek (&changes, view->tree->pacer);
+        } while (next && s_is_at (next, dtkv_event_path (first)));
         raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS);
         if (request->flags == ONLY_MARKS) {
             count += protocol_types_is_path (first->path, first->path_bytes) &&
-                     s_write_marks (view, (s_changes_t){changes.events + i, end - i}, &items);
+                     s_write_marks (view, own, &items);
         } else if (first->before_bytes || last->after_bytes || is_merged) {
             s_write_change (&items, first, last, request->flags, is_merged ? part : NULL);
             count++;
         }
-        i = end;
-        if (i < changes.count &&
-            (count == request->items_max || items.bytes > request->bytes_max)) {
+        if (next && (count == request->items_max || items.bytes > request->bytes_max)) {
             more = last;
         }
     }
@@ -195,7 +222,6 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
         msgpack_write_nil (reply);
     }
     dt_buffer_deinit (&items);
-    free (changes.events);
 }
 
 static int s_diff_part (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)

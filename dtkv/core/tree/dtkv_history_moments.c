@@ -20,6 +20,38 @@ typedef struct {
     bool is_shared;         // That transaction may have changed the subtree in another group.
 } s_entry_t;
 
+void dtkv_moments_walks_deinit (dtkv_moments_walks_t *self)
+{
+    for (size_t i = 0; i < DTKV_MOMENTS_WALKS; i++) {
+        dt_buffer_deinit (&self->items[i].question);
+    }
+}
+
+// The last walk for a question, which is the path and some numbers. It is empty if there was none, or if the
+// history or the clock no longer vouches for it.
+static dtkv_moments_walk_t *s_recall (const dtkv_moments_t *self, const uint64_t *numbers,
+                                      size_t bytes)
+{
+    dt_buffer_t question = {0};
+    dt_buffer_append (&question, &bytes, sizeof bytes);
+    dt_buffer_append (&question, numbers, bytes);
+    dt_buffer_append (&question, &self->history->gap_index, sizeof self->history->gap_index);
+    dt_buffer_append (&question, self->path.data, self->path.bytes);
+    dtkv_moments_walks_t *walks = self->walks;
+    dtkv_moments_walk_t *walk = walks->items, *end = walk + DTKV_MOMENTS_WALKS;
+    while (walk < end &&
+           dtkv_slice_compare (dtkv_slice_of (&walk->question), dtkv_slice_of (&question)) != 0) {
+        walk++;
+    }
+    const bool is_valid =
+        walk < end && walk->to >= self->history->first && self->setbacks->count == 0;
+    walk = walk < end ? walk : &walks->items[walks->next++ % DTKV_MOMENTS_WALKS];
+    dt_buffer_deinit (&walk->question);
+    walk->question = question;
+    walk->from = is_valid ? walk->from : 0;
+    return walk;
+}
+
 static bool s_overlaps (msgpack_slice_t top, msgpack_slice_t paths)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (paths.data, paths.bytes);
@@ -106,9 +138,12 @@ static uint64_t s_time_of_write (const dtkv_moments_t *self, uint64_t index)
     const uint64_t complete = dtkv_history_complete_after (self->history);
     uint64_t position = dtkv_history_find (self->history, index);
     if (position > self->history->first) {
-        const s_entry_t entry = s_read_back (self, &position);
-        if (entry.index >= complete) {
-            return s_trusted_ms (self, (dtkv_dated_t){entry.index, entry.time_ms});
+        const dtkv_event_t *last = dtkv_history_at (self->history, position - 1);
+        uint64_t time_ms = dtkv_event_time_ms (last); // Reading a large entry is the last resort.
+        time_ms = time_ms ? time_ms : dtkv_history_dates_time_of (self->dates, last->index);
+        time_ms = time_ms ? time_ms : s_read_back (self, &position).time_ms;
+        if (last->index >= complete) {
+            return s_trusted_ms (self, (dtkv_dated_t){last->index, time_ms});
         }
     }
     if (complete == 0) {
@@ -193,7 +228,10 @@ bool dtkv_moments_straddle (const dtkv_moments_t *self, uint64_t index, bool is_
                               ? index
                               : dtkv_history_at (history, after - 1)->index;
     const uint64_t first = dtkv_history_find (history, own.vote);
-    for (uint64_t position = dtkv_history_find (history, history->tied_index); position > first;) {
+    const uint64_t question[] = {index, last, first, is_strict};
+    dtkv_moments_walk_t *walk = s_recall (self, question, sizeof question);
+    const uint64_t from = dtkv_history_find (history, history->tied_index);
+    for (uint64_t position = from; position > first && position != walk->from;) {
         const s_entry_t entry = s_read_back (self, &position);
         const bool is_misplaced = s_is_anchored (moment, &entry)
                                       ? s_is_before (self, moment, &entry) != (entry.index <= index)
@@ -202,6 +240,8 @@ bool dtkv_moments_straddle (const dtkv_moments_t *self, uint64_t index, bool is_
             return true;
         }
     }
+    walk->from = from;
+    walk->to = first;
     return false;
 }
 
@@ -222,16 +262,26 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
     const dtkv_history_t *history = self->history;
     const uint64_t lowest =
         moment.is_bounded ? moment.since + 1 : dtkv_history_complete_after (history);
-    uint64_t found = moment.until ? moment.until : self->applied_index;
+    const uint64_t found = moment.until ? moment.until : self->applied_index;
     if (moment.anchor.group == self->group) { // The referrals have led back to the index's group.
         *index = dtkv_most (dtkv_least (found, moment.anchor.index), moment.since);
         return dtkv_moments_straddle (self, *index, true) ? DTKV_MOMENT_UNCERTAIN
                                                           : DTKV_MOMENT_FOUND;
     }
-    uint64_t position = dtkv_history_find (history, found);
+    const uint64_t question[] = {moment.time_ms,   moment.anchor.group, moment.anchor.index,
+                                 moment.margin_ms, moment.is_bounded,   moment.since};
+    dtkv_moments_walk_t *walk = s_recall (self, question, sizeof question);
+    const uint64_t from = dtkv_history_find (history, found);
+    uint64_t position = from, touched = 0;
     bool is_reached = moment.is_bounded;
     uint64_t doubt = UINT64_MAX; // The earliest vote of the writes that cannot be placed so far.
     while (position > history->first && dtkv_history_at (history, position - 1)->index >= lowest) {
+        if (position == walk->from && doubt == UINT64_MAX) {
+            is_reached = true;
+            position = walk->to;
+            touched = walk->touched ? walk->touched : touched;
+            break;
+        }
         const s_entry_t entry = s_read_back (self, &position);
         const bool is_anchored = s_is_anchored (moment, &entry);
         // What begins after a later entry, or after the anchor's own commit, is later too.
@@ -248,11 +298,15 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
             !s_precedes (self, moment, (dtkv_dated_t){entry.vote, entry.vote_ms})) {
             doubt = dtkv_least (doubt, entry.vote);
         }
-        found = entry.touches ? entry.index - 1 : found;
+        touched = entry.touches ? entry.index : touched;
     }
     if (!is_reached && !s_opens_before (self, moment)) {
         return DTKV_MOMENT_LOST;
     }
-    *index = found;
-    return doubt != UINT64_MAX ? DTKV_MOMENT_UNCERTAIN : DTKV_MOMENT_FOUND;
+    *index = touched ? touched - 1 : found;
+    if (doubt != UINT64_MAX) {
+        return DTKV_MOMENT_UNCERTAIN;
+    }
+    *walk = (dtkv_moments_walk_t){walk->question, from, position, touched};
+    return DTKV_MOMENT_FOUND;
 }

@@ -14,6 +14,25 @@
 
 enum { DTKV_MOMENTS_DECISIONS_MAX = 65536 }; // A group keeps so many of their dates.
 
+// A walk back through the history that has met no obstacle. Each page of a diff asks the same questions,
+// and need only look at the entries that have come since.
+typedef struct {
+    dt_buffer_t question;
+    uint64_t from;    // The position at which it began; 0 if there was no walk.
+    uint64_t to;      // The position at which it ended.
+    uint64_t touched; // The first entry on its way that changed the subtree, or 0.
+} dtkv_moments_walk_t;
+
+enum { DTKV_MOMENTS_WALKS = 16 };
+
+// The latest ones. All zero is empty.
+typedef struct {
+    dtkv_moments_walk_t items[DTKV_MOMENTS_WALKS];
+    size_t next; // The one that is replaced next.
+} dtkv_moments_walks_t;
+
+void dtkv_moments_walks_deinit (dtkv_moments_walks_t *self);
+
 // Everything is borrowed.
 typedef struct {
     const dtkv_history_t *history;
@@ -24,6 +43,7 @@ typedef struct {
     uint32_t group;
     msgpack_slice_t path; // The subtree whose writes matter.
     uint64_t applied_index;
+    dtkv_moments_walks_t *walks;
     raft_pacer_t *pacer; // May be NULL.
 } dtkv_moments_t;
 

@@ -319,7 +319,8 @@ static void s_end_write (document_secrets_t *self)
             s_remember (self, &self->removed, document_map_name (at));
         }
     }
-    json_object_clear (changed);
+    json_decref (changed); // Clearing it would visit all its buckets again at each call.
+    self->changed = NULL;
     dt_buffer_deinit (&name);
 }
 
