@@ -7,6 +7,7 @@
 
 #include "dtkv/client/coordination/client_watch_merge.h"
 #include "tests/run_suite.h"
+#include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { STEPS_MAX = 32 };
@@ -194,6 +195,30 @@ START_TEST (a_merge_does_what_its_case_says)
 }
 END_TEST
 
+// With a search through all parts for each lane, this would take minutes.
+START_TEST (a_lane_costs_nothing_for_the_parts_of_others)
+{
+    enum { MOUNTS = 60000 };
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "1.5");
+    for (int i = 0; i < MOUNTS; i++) {
+        dt_buffer_printf (&text, ",%d.7:m%05d", i + 2, i);
+    }
+    dt_buffer_append (&text, "", 1);
+    s_begin ("app", (const char *) text.data);
+    s_expect_cursor ((const char *) text.data);
+    for (const client_merge_lane_t *lane = s_merge.lanes; lane; lane = lane->next) {
+        dt_buffer_clear (&text);
+        client_merge_write_request (&s_merge, lane, &text);
+        msgpack_cursor_t request;
+        msgpack_cursor_init (&request, text.data, text.bytes);
+        ck_assert_uint_eq (msgpack_cursor_array (&request), lane->group == 1 ? MOUNTS + 2 : 2);
+    }
+    client_merge_deinit (&s_merge);
+    dt_buffer_deinit (&text);
+}
+END_TEST
+
 int main (void)
 {
     s_cases = json_load_file (MERGES_FILE, 0, NULL);
@@ -205,6 +230,7 @@ int main (void)
     tcase_add_test (tcase, cursors_are_read_and_written);
     tcase_add_loop_test (tcase, a_merge_does_what_its_case_says, 0,
                          (int) json_array_size (json_object_get (s_cases, "merges")));
+    tcase_add_test (tcase, a_lane_costs_nothing_for_the_parts_of_others);
     suite_add_tcase (suite, tcase);
     const int code = run_suite (suite);
     json_decref (s_cases);

@@ -75,6 +75,23 @@ def test_a_cursor_may_leave_out_a_subtree_that_has_not_changed(workspace):
     client(410, "GET watch/app", after=cursor)
 
 
+def test_polls_with_a_long_cursor_give_each_change_once(workspace):
+    node = workspace.node(zmq_api=PORT, groups="1-31")
+    names = [f"team-number-{group}" for group in range(2, 32)]
+    mounts = "".join(f"mount -p app.{name} {group}\n" for group, name in enumerate(names, 2))
+    node.ctl("shell", stdin=mounts.encode())
+    client = Simple(endpoint(node))
+    cursor = client(200, "GET watch/app")["next"]
+    written = [(name, key) for key in ("a", "large", "b") for name in names]
+    for name, key in written:  # The large values need several pages.
+        client(201, f"PUT keys/app/{name}/{key}", "v" * (90_000 if key == "large" else 1))
+    seen = []
+    while (page := client(200, "GET watch/app", after=cursor))["items"]:
+        seen += [tuple(item["path"].split("/")[-2:]) for item in page["items"]]
+        cursor = page["next"]
+    check_equal(sorted(seen), sorted(written))
+
+
 def test_waits_end_in_time_without_a_quorum(workspace):
     cluster = lib.Cluster(workspace, zmq_api=PORT).start()
     cluster.ctl("put", "-p", "app.far.k", "1")

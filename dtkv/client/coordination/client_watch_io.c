@@ -93,13 +93,15 @@ static bool s_is_linked (const dt_client_t *client, const s_stream_t *stream)
 }
 
 // The node's stream is not wanted any more: spare the node the rest, and turn to the next one.
-static void s_leave (dt_client_t *client, s_stream_t *stream)
+static void s_leave (dt_watch_t *self, s_stream_t *stream)
 {
+    dt_client_t *client = self->client;
     client_watch_state_t *state = &stream->source.state;
     if (state->stream && s_is_linked (client, stream)) {
         s_end_stream (client, stream->link, stream->group, state->stream);
     }
     state->stream = 0;
+    (void) dt_by_id_take (&self->by_tag, stream->tag);
     stream->tag = 0;
     stream->lane.link = (stream->link + 1) % client->loop->link_count;
 }
@@ -136,8 +138,12 @@ static bool s_send_next (dt_watch_t *self, s_stream_t *stream, client_watch_send
     const client_watch_state_t *state = &stream->source.state;
     dt_buffer_t body = {0};
     if (send == CLIENT_WATCH_SEND_OPEN) {
-        client->watch_tags = client->watch_tags % (CLIENT_WATCH_TAGS - 1) + 1;
-        stream->tag = client->task.number * CLIENT_WATCH_TAGS + client->watch_tags;
+        (void) dt_by_id_take (&self->by_tag, stream->tag);
+        do { // The numbers come round again.
+            client->watch_tags = client->watch_tags % (CLIENT_WATCH_TAGS - 1) + 1;
+            stream->tag = client->task.number * CLIENT_WATCH_TAGS + client->watch_tags;
+        } while (dt_by_id_find (&self->by_tag, stream->tag));
+        dt_by_id_add (&self->by_tag, stream->tag, stream);
     }
     if (state->phase == CLIENT_WATCH_ADDING) {
         client_watch_events_prepare (&self->events, &stream->source);
@@ -164,7 +170,7 @@ static bool s_serve (dt_watch_t *self, s_stream_t *stream, bool chosen)
         }
         bool served = client_watch_state_is_served (state);
         if (!served && stream->tag) {
-            s_leave (self->client, stream);
+            s_leave (self, stream);
             return false;
         }
         if (served && now_ms >= state->answer_ms &&
@@ -181,15 +187,16 @@ static bool s_serve (dt_watch_t *self, s_stream_t *stream, bool chosen)
 
 // Have the node end a stream that is not wanted. One that is being opened has no name yet by which the
 // node could be told: false then.
-static bool s_give_up (dt_client_t *client, s_stream_t *stream)
+static bool s_give_up (dt_watch_t *self, s_stream_t *stream)
 {
+    const dt_client_t *client = self->client;
     const client_watch_state_t *state = &stream->source.state;
     if (state->phase == CLIENT_WATCH_OPENING && s_is_linked (client, stream) &&
         client->loop->now_ms < state->answer_ms && !client->stop) {
         return false;
     }
     if (stream->tag) {
-        s_leave (client, stream);
+        s_leave (self, stream);
     }
     client_watch_state_end (&stream->source.state, DT_CLOSED);
     return true;
@@ -202,7 +209,7 @@ static void s_match_streams (dt_watch_t *self)
     client_watch_events_t *events = &self->events;
     for (s_stream_t **link = &self->streams; *link;) {
         s_stream_t *stream = *link;
-        if (stream->source.lane->is_closed && s_give_up (client, stream) &&
+        if (stream->source.lane->is_closed && s_give_up (self, stream) &&
             events->giver != &stream->source) {
             *link = stream->next;
             client_watch_source_deinit (&stream->source);
@@ -303,6 +310,7 @@ void client_watch_free (dt_watch_t *self)
     client_watch_events_deinit (&self->events);
     for (s_stream_t *stream; (stream = self->streams); free (stream)) {
         self->streams = stream->next;
+        (void) dt_by_id_take (&self->by_tag, stream->tag);
         client_watch_source_deinit (&stream->source);
     }
     pthread_mutex_destroy (&self->mutex);
@@ -317,7 +325,7 @@ static void s_release (dt_watch_t *self)
     bool waits = false;
     self->given_up = true;
     for (s_stream_t *stream = self->streams; stream; stream = stream->next) {
-        if (!s_give_up (client, stream)) {
+        if (!s_give_up (self, stream)) {
             s_note_due (client, stream->source.state.answer_ms);
             waits = true;
         }
@@ -445,7 +453,7 @@ static bool s_turn (dt_watch_t *self, s_stream_t *stream, client_watch_send_t se
     }
     if (client_watch_state_moved (&stream->source.state, client->loop->now_ms, &moved)) {
         client_route_learn (client, moved.mount, moved.group);
-        s_leave (client, stream);
+        s_leave (self, stream);
         // This node is connected, and hosts the group or knows who does.
         stream->lane.link = stream->link;
         stream->group = moved.group ? moved.group : client->options.group;
@@ -469,10 +477,7 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
     client_watch_send_t sent = (client_watch_send_t) (id & 3);
     bool known = (id & CLIENT_ID_IS_WATCH) && number < self->watch_count && self->watches[number];
     dt_watch_t *watch = known ? self->watches[number] : NULL;
-    s_stream_t *stream = watch ? watch->streams : NULL;
-    while (stream && stream->tag != id >> 32) {
-        stream = stream->next;
-    }
+    s_stream_t *stream = watch ? dt_by_id_find (&watch->by_tag, id >> 32) : NULL;
     if (!stream || stream->link != link) {
         return false; // of a stream that was left
     }
@@ -485,13 +490,13 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
     const bool is_unknown = reply->code == DT_UNKNOWN_GROUP && host < 0;
     if (stream->is_remembered && (is_unknown || stream->source.state.failures >= DOUBT_FAILURES)) {
         client_watch_state_lost (&stream->source.state, self->loop->now_ms, reply->code);
-        s_leave (self, stream);
+        s_leave (watch, stream);
         client_route_forget (self, stream->group);
         stream->group = self->options.group;
         stream->is_remembered = false;
     } else if (host >= 0) {
         client_watch_state_lost (&stream->source.state, self->loop->now_ms, reply->code);
-        s_leave (self, stream);
+        s_leave (watch, stream);
         stream->lane.link = (uint32_t) host;
     } else if (!s_turn (watch, stream, sent, reply)) {
         client_watch_events_reply (&watch->events, &stream->source, self->loop->now_ms,
@@ -499,7 +504,12 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
     }
     client_watch_events_meet (&watch->events, self->loop->cluster_id);
     pthread_mutex_unlock (&watch->mutex);
-    s_run (watch);
+    // A run visits all streams, so replies that come together share one.
+    if (watch->streams->next) {
+        client_watch_poke (self, watch, false);
+    } else {
+        s_run (watch);
+    }
     return true;
 }
 
@@ -515,7 +525,7 @@ static void s_close (dt_watch_t *self)
     pthread_mutex_lock (&self->mutex);
     for (s_stream_t *stream = self->streams; stream; stream = stream->next) {
         if (stream->tag) {
-            s_leave (self->client, stream);
+            s_leave (self, stream);
         }
     }
     client_watch_events_end (&self->events, DT_CLOSED);
@@ -571,7 +581,7 @@ bool client_watch_take (dt_watch_t *self, dt_watch_event_t *event)
 void client_watch_poke (dt_client_t *client, dt_watch_t *watch, bool destroyed)
 {
     bool entered = client_enter (client);
-    watch->destroyed = destroyed;
+    watch->destroyed |= destroyed;
     if (!watch->poked) {
         watch->poked = true;
         watch->next_poked = client->watches_poked;

@@ -38,6 +38,7 @@ struct dt_watch {
 
     // The I/O thread's.
     struct client_watch_stream *streams; // owned
+    dt_by_id_t by_tag;                   // Those that have a tag.
     uint32_t group;                      // that its first stream asks
     uint32_t number;                     // in the client's table
     bool given_up;                       // to be freed once its streams can be ended

@@ -24,11 +24,7 @@ static uint64_t s_known (uint64_t index)
 
 static client_merge_lane_t *s_lane (const client_merge_t *self, uint32_t group)
 {
-    client_merge_lane_t *lane = self->lanes;
-    while (lane && lane->group != group) {
-        lane = lane->next;
-    }
-    return lane;
+    return dt_by_id_find (&self->by_group, group);
 }
 
 static bool s_has_lane (const client_merge_t *self, const client_part_t *part)
@@ -55,11 +51,14 @@ static uint32_t s_group_at (const client_merge_t *self, dt_bytes_t path)
     return self->parts.items->group;
 }
 
-static bool s_is_near (const client_merge_t *self, const client_merge_lane_t *lane,
-                       const client_part_t *part)
+static size_t s_near_count (const client_merge_lane_t *lane)
 {
-    return s_group_at (self, part->path) == lane->group ||
-           s_group_at (self, s_parent (part->path)) == lane->group;
+    return lane->near.bytes / sizeof (client_part_t *);
+}
+
+static client_part_t *s_near (const client_merge_lane_t *lane, size_t i)
+{
+    return ((client_part_t **) lane->near.data)[i];
 }
 
 // Everything up to this index of its group has been taken for a part.
@@ -92,69 +91,90 @@ static void s_close (client_merge_t *self, client_merge_lane_t *lane)
     if (!lane || lane->is_closed) {
         return;
     }
-    for (size_t i = 0; self->phase == CLIENT_MERGE_LIVE && i < self->parts.count; i++) {
-        client_part_t *part = &self->parts.items[i];
+    for (size_t i = 0; self->phase == CLIENT_MERGE_LIVE && i < s_near_count (lane); i++) {
+        client_part_t *part = s_near (lane, i);
         part->index = part->group == lane->group ? s_index (self, part) : part->index;
     }
     lane->is_closed = true;
 }
 
-// Returns the list without its closed lanes.
-static client_merge_lane_t *s_sweep (client_merge_lane_t *lanes)
+// Drop the closed lanes.
+static void s_sweep (client_merge_t *self)
 {
-    for (client_merge_lane_t **link = &lanes; *link;) {
+    for (client_merge_lane_t **link = &self->lanes; *link;) {
         client_merge_lane_t *lane = *link;
         if (!lane->is_closed) {
             link = &lane->next;
             continue;
         }
         *link = lane->next;
+        if (s_lane (self, lane->group) == lane) {
+            (void) dt_by_id_take (&self->by_group, lane->group);
+        }
+        dt_buffer_deinit (&lane->near);
         if (!lane->stream) {
             free (lane);
         }
     }
-    return lanes;
 }
 
-// Whether a group has a part; if so, fill in where a new lane for it begins.
-static bool s_describe (const client_merge_t *self, client_merge_lane_t *lane)
+// Note a part in the lane that covers it, and in the one above. A lane that is new begins where the first
+// of its own parts does.
+static void s_assign (client_merge_t *self, client_part_t *part)
 {
-    uint64_t lowest = UINT64_MAX;
-    lane->rank = SIZE_MAX;
-    for (size_t i = 0; i < self->parts.count; i++) {
-        const client_part_t *part = &self->parts.items[i];
-        if (part->group == lane->group && s_has_lane (self, part)) {
-            lowest = s_known (part->index) < lowest ? s_known (part->index) : lowest;
-            lane->rank = part->path.bytes < lane->rank ? part->path.bytes : lane->rank;
+    const bool is_own = s_has_lane (self, part);
+    client_merge_lane_t *above = s_lane (self, s_group_at (self, s_parent (part->path)));
+    client_merge_lane_t *lane = is_own ? s_lane (self, part->group) : above;
+    dt_buffer_append (&lane->near, (const void *) &part, sizeof (client_part_t *));
+    if (above != lane) {
+        dt_buffer_append (&above->near, (const void *) &part, sizeof (client_part_t *));
+    }
+    if (is_own && lane->generation == self->generation) {
+        lane->rank = part->path.bytes < lane->rank ? part->path.bytes : lane->rank;
+        if (self->phase == CLIENT_MERGE_LIVE && s_known (part->index) < lane->after) {
+            lane->after = lane->reached = s_known (part->index);
         }
     }
-    lane->after = lane->reached = self->phase == CLIENT_MERGE_LIVE ? lowest : CLIENT_NO_INDEX;
-    lane->horizon = CLIENT_NO_INDEX;
-    lane->wants_state = self->phase == CLIENT_MERGE_LOADING;
-    return lane->rank != SIZE_MAX;
 }
 
-// Give each group that has parts a lane, and no other.
+static void s_add_lane (client_merge_t *self, uint32_t group, bool is_sequel)
+{
+    const client_merge_lane_t *old = dt_by_id_take (&self->by_group, group);
+    client_merge_lane_t *lane = dt_malloc (sizeof *lane);
+    *lane = (client_merge_lane_t){.next = self->lanes,
+                                  .group = group,
+                                  .generation = self->generation,
+                                  .after = CLIENT_NO_INDEX,
+                                  .passed = old ? old->passed : 0,
+                                  .reached = CLIENT_NO_INDEX,
+                                  .horizon = CLIENT_NO_INDEX,
+                                  .rank = SIZE_MAX,
+                                  .wants_state = self->phase == CLIENT_MERGE_LOADING,
+                                  .is_sequel = is_sequel && self->phase == CLIENT_MERGE_LIVE};
+    dt_by_id_add (&self->by_group, group, lane);
+    self->lanes = lane;
+}
+
+// Give each group that has parts a lane, and no other. This must follow each change of the parts.
 static void s_reopen (client_merge_t *self, bool is_sequel)
 {
-    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
-        lane->is_closed |= !s_describe (self, &(client_merge_lane_t){.group = lane->group});
-    }
     for (size_t i = self->parts.count; i-- > 0;) {
         const client_part_t *part = &self->parts.items[i];
         const client_merge_lane_t *old = s_lane (self, part->group);
         if (s_has_lane (self, part) && (!old || old->is_closed)) {
-            client_merge_lane_t *lane = dt_malloc (sizeof *lane);
-            *lane =
-                (client_merge_lane_t){.next = self->lanes,
-                                      .group = part->group,
-                                      .passed = old ? old->passed : 0,
-                                      .is_sequel = is_sequel && self->phase == CLIENT_MERGE_LIVE};
-            (void) s_describe (self, lane);
-            self->lanes = lane;
+            s_add_lane (self, part->group, is_sequel);
         }
     }
-    self->lanes = s_sweep (self->lanes);
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        dt_buffer_clear (&lane->near);
+    }
+    for (size_t i = 0; i < self->parts.count; i++) {
+        s_assign (self, &self->parts.items[i]);
+    }
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        lane->is_closed |= s_near_count (lane) == 0;
+    }
+    s_sweep (self);
     self->generation++;
     dt_assert (s_lane (self, self->parts.items->group));
 }
@@ -164,7 +184,7 @@ static void s_drop_all (client_merge_t *self)
     for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
         lane->is_closed = true;
     }
-    self->lanes = s_sweep (self->lanes);
+    s_sweep (self);
 }
 
 // The watched path has been found in a group. False: that group has a lane already, so both are replaced.
@@ -175,6 +195,7 @@ static bool s_rename (client_merge_t *self, client_merge_lane_t *lane, uint32_t 
         s_close (self, lane);
         s_close (self, other);
     } else {
+        dt_by_id_add (&self->by_group, group, dt_by_id_take (&self->by_group, lane->group));
         lane->group = group;
     }
     self->parts.items->group = group;
@@ -467,17 +488,10 @@ void client_merge_restart (client_merge_t *self)
 void client_merge_write_request (const client_merge_t *self, const client_merge_lane_t *lane,
                                  dt_buffer_t *out)
 {
-    const client_part_t *end = self->parts.items + self->parts.count;
-    uint32_t count = 0;
-    for (const client_part_t *part = self->parts.items; part < end; part++) {
-        count += s_is_near (self, lane, part);
-    }
-    msgpack_write_array (out, 1 + count);
+    msgpack_write_array (out, 1 + (uint32_t) s_near_count (lane));
     msgpack_write_uint (out, lane->passed);
-    for (const client_part_t *part = self->parts.items; part < end; part++) {
-        if (!s_is_near (self, lane, part)) {
-            continue;
-        }
+    for (size_t i = 0; i < s_near_count (lane); i++) {
+        const client_part_t *part = s_near (lane, i);
         msgpack_write_array (out, 3);
         msgpack_write_bin (out, part->path.data, (uint32_t) part->path.bytes);
         msgpack_write_uint (out, part->group);
@@ -494,8 +508,8 @@ unsigned client_merge_patience (const client_merge_t *self, const client_merge_l
     if (self->phase != CLIENT_MERGE_LIVE) {
         return PATIENCE_FINDING;
     }
-    for (size_t i = 1; i < self->parts.count; i++) {
-        if (self->parts.items[i].index == 0 && s_is_near (self, lane, &self->parts.items[i])) {
+    for (size_t i = 0; i < s_near_count (lane); i++) {
+        if (s_near (lane, i)->index == 0 && s_near (lane, i) != self->parts.items) {
             return PATIENCE_MOUNTING;
         }
     }

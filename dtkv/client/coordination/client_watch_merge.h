@@ -15,6 +15,7 @@
 #ifndef CLIENT_WATCH_MERGE_H
 #define CLIENT_WATCH_MERGE_H
 
+#include "base/dt_by_id.h"
 #include "dtkv/client/coordination/client_watch_cursor.h"
 #include "dtkv/client/coordination/client_watch_gather.h"
 
@@ -45,11 +46,13 @@ struct client_merge_lane {
     client_merge_lane_t *next;
     void *stream;               // Set by the caller, who then frees the lane once it is closed.
     uint32_t group;             // 0: the stream has to find the watched path.
+    uint64_t generation;        // That of the merge just before the lane was made.
     uint64_t after;             // Where the stream begins; CLIENT_NO_INDEX: now, or with the state.
     uint64_t passed;            // It is not to be held before the entries up to this index.
     uint64_t reached;           // Everything up to this index has been taken; or CLIENT_NO_INDEX.
     uint64_t horizon;           // The group's index when the stream was opened; or CLIENT_NO_INDEX.
     size_t rank;                // The states of higher directories come first.
+    dt_buffer_t near;           // Its parts and those directly below them, as client_part_t *.
     client_merge_piece_t piece; // Set by the caller, together with `has_piece`.
     dt_bytes_t hold;            // Borrowed from a stop: the path that it waits for.
     client_settled_t settled;   // Set by the caller.
@@ -67,6 +70,7 @@ struct client_merge_lane {
 typedef struct {
     client_parts_t parts;       // Never empty.
     client_merge_lane_t *lanes; // Never NULL.
+    dt_by_id_t by_group;        // The same lanes.
     client_merge_phase_t phase;
     uint64_t generation; // It rises whenever the lanes change.
 

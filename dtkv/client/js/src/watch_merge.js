@@ -71,6 +71,7 @@ export class Merge {
   /** @type {Phase} */ phase = 'finding';
   /** @type {Gathering | undefined} */ gathering = undefined;
   /** @type {Set<Lane>} */ #awaited = new Set(); // by the gathering
+  /** @type {Map<number, string[]>} */ #near = new Map(); // the paths for `near`, by group
   #serial = 0;
 
   /** @param {string} top @param {Parts | undefined} parts @param {boolean} initial */
@@ -122,9 +123,8 @@ export class Merge {
 
   /** The parts of a lane, and those directly below them. @param {Lane} lane */
   near({ group }) {
-    return [...this.parts].filter(
-      ([path]) => this.#groupAt(path) === group || this.#groupAt(parent(path)) === group,
-    );
+    const paths = this.#near.get(group) ?? [];
+    return paths.map((path) => /** @type {[string, Part]} */ ([path, this.parts.get(path)]));
   }
 
   /** The option `parts`. @param {Lane} lane */
@@ -428,6 +428,14 @@ export class Merge {
 
   /** Give each group that has parts a lane, and no other. @param {Lane[]} closed */
   #reopen(closed, isSequel = this.phase === 'live') {
+    this.#near.clear();
+    for (const path of this.parts.keys()) {
+      for (const group of new Set([this.#groupAt(path), this.#groupAt(parent(path))])) {
+        const paths = this.#near.get(group) ?? [];
+        paths.push(path);
+        this.#near.set(group, paths);
+      }
+    }
     /** @type {Map<number, Parts>} */
     const wanted = new Map();
     for (const [path, part] of this.parts) {

@@ -67,6 +67,7 @@ class Merge:
         self.lanes: Dict[int, Lane] = {}  # by group
         self.gathering: Optional[Gathering] = None
         self._awaited: List[Lane] = []  # by the gathering
+        self._near: Dict[int, List[bytes]] = {}  # the paths for `near`, by group
         self._serial = 0
         self._reopen(set(), is_sequel=False)
 
@@ -103,11 +104,7 @@ class Merge:
 
     def near(self, lane: Lane) -> Parts:
         """The parts of a lane, and those directly below them."""
-        return {
-            path: part
-            for path, part in self.parts.items()
-            if lane.group in (self._group_at(path), self._group_above(path))
-        }
+        return {path: self.parts[path] for path in self._near.get(lane.group, ())}
 
     def request(self, lane: Lane) -> List[Any]:
         """The option `parts`."""
@@ -382,6 +379,10 @@ class Merge:
 
     def _reopen(self, closed: Set[Lane], is_sequel: bool = True) -> None:
         """Give each group that has parts a lane, and no other."""
+        self._near = {}
+        for path in self.parts:
+            for group in {self._group_at(path), self._group_above(path)}:
+                self._near.setdefault(group, []).append(path)
         wanted: Dict[int, Parts] = {}
         for path in filter(self._has_lane, self.parts):
             wanted.setdefault(self.parts[path].group, {})[path] = self.parts[path]
