@@ -5,7 +5,8 @@ dt_need (YAML yaml-0.1)
 dt_library (dt_config
     SOURCES config_builder.c config_convert.c config_layer.c config_order.c
             config_dump.c config_env.c config_flat.c config_format.c config_ini.c
-            config_ini_dialects.c config_profiles.c config_json_read.cpp config_json_write.c
+            config_ini_dialects.c config_invisible.c
+            config_profiles.c config_json_read.cpp config_json_write.c
             config_keys.c config_properties.c config_reader.c config_scalar.c config_toml_read.c
             config_toml_write.c config_value.c config_yaml_read.c config_yaml_write.c
             config_decimal.c config_repeats.c config_schema.c config_schema_rules.c config_secrets.c

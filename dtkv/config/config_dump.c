@@ -86,6 +86,7 @@ static int s_read_entries (config_reader_t *reader, const config_value_t *dump, 
 static int s_read (config_reader_t *reader, bool is_etcd)
 {
     config_reader_t json = {.file = reader->file,
+                            .options = reader->options,
                             .at = reader->at,
                             .line = 1,
                             .memory = reader->memory,

@@ -419,6 +419,15 @@ static int s_read (config_reader_t *reader, config_format_t format)
     return rc;
 }
 
+// As config_blame_invisible needs it.
+static int s_read_again (config_reader_t *reader)
+{
+    const s_format_t *format = &FORMATS[reader->format];
+    const bool has_root = format->holds & HOLDS_ANY_ROOT ||
+                          config_reader_add (reader, NULL, CONFIG_EMPTY, CONFIG_MAP, CONFIG_EMPTY);
+    return has_root ? format->read (reader) : DT_ERR_INVALID;
+}
+
 int config_load (const config_limits_t *limits, const config_options_t *options,
                  config_format_t format, const char *file, const void *data, size_t bytes,
                  config_value_t **document, config_error_t *error)
@@ -442,7 +451,11 @@ int config_load (const config_limits_t *limits, const config_options_t *options,
     rc = rc ? rc : config_decode (file, data, bytes, &text, error);
     rc = rc ? rc : s_check_marks (&reader, format, &text);
     rc = rc ? rc : s_prepare (&reader, format, &text);
+    const bool is_text = rc == 0;
     rc = rc ? rc : s_read (&reader, format);
+    if (rc != 0 && is_text && !reader.is_too_big) {
+        config_blame_invisible (&reader, s_read_again);
+    }
     rc = rc ? rc : s_finish (&reader);
     if (rc == 0) {
         *document = reader.root;

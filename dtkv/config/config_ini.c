@@ -149,9 +149,15 @@ static int s_read_section (config_reader_t *reader, config_value_t **section)
     return *section ? 0 : DT_ERR_INVALID;
 }
 
+static bool s_was_quoted (const config_value_t *value)
+{
+    return value->marks & (PROTOCOL_MARK_QUOTED | PROTOCOL_MARK_SINGLE) &&
+           !config_is_binary (value);
+}
+
 static bool s_has_quotes (const config_value_t *value)
 {
-    bool has_quotes = value->marks & (PROTOCOL_MARK_QUOTED | PROTOCOL_MARK_SINGLE);
+    bool has_quotes = s_was_quoted (value);
     for (size_t i = 0; !has_quotes && i < value->count; i++) {
         has_quotes = s_has_quotes (value->children[i]);
     }
@@ -207,7 +213,7 @@ static const char *s_quote (const s_writer_t *self, const config_value_t *value)
         strstr (value->text, "${")) {
         return AS_IT_IS;
     }
-    if (value->marks & (PROTOCOL_MARK_QUOTED | PROTOCOL_MARK_SINGLE)) {
+    if (s_was_quoted (value)) {
         return value->marks & PROTOCOL_MARK_SINGLE ? "'" : "\"";
     }
     const bool needs_quotes = dialect->needs_quotes (value->text) ||

@@ -33,6 +33,15 @@ bool config_has_room_for_note (const config_options_t *options);
 
 const char *config_format_name (config_format_t format);
 
+// No value is in both kinds of quotes, so these marks together say that YAML had it as !!binary. Bytes
+// that are not UTF-8 need no mark.
+#define CONFIG_BINARY_MARKS (PROTOCOL_MARK_QUOTED | PROTOCOL_MARK_SINGLE)
+
+static inline bool config_is_binary (const config_value_t *value)
+{
+    return (value->marks & CONFIG_BINARY_MARKS) == CONFIG_BINARY_MARKS;
+}
+
 // True for the list of the documents of one file.
 static inline bool config_is_documents (const config_value_t *value)
 {
@@ -196,6 +205,13 @@ int config_reader_unicode (config_reader_t *self, size_t digits, bool has_pairs,
 
 // After a backslash: if one of `letters` comes next, pass it and append what it means in C.
 bool config_reader_escape (config_reader_t *self, const char *letters, dt_buffer_t *out);
+
+// The reader has failed. If an invisible character is the cause, say that instead. `read` reads a
+// whole file with a new reader.
+void config_blame_invisible (config_reader_t *self, int (*read) (config_reader_t *reader));
+
+// Note an invisible character in a name or in a text without quotes, if a space would be syntax there.
+void config_note_invisible (const config_reader_t *self, uint32_t line, config_span_t text);
 
 // Append a file as UTF-8 without a byte order mark, followed by a zero that does not count.
 int config_decode (const char *file, const void *data, size_t bytes, dt_buffer_t *out,

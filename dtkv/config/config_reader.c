@@ -61,6 +61,7 @@ config_value_t *config_reader_add (config_reader_t *self, config_value_t *parent
         self->root = value;
         return value;
     }
+    config_note_invisible (self, self->line, is_named ? name : CONFIG_EMPTY);
     return is_named ? config_value_put (parent, name.data, name.bytes, value)
                     : config_value_append (parent, value);
 }

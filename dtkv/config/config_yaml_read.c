@@ -185,6 +185,8 @@ static int s_scalar (s_yaml_t *self, config_span_t *text, config_type_t *type)
     }
     bool is_typed = tag ? s_is_tag (tag, "int float bool null timestamp")
                         : self->event.data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+    config_note_invisible (reader, (uint32_t) self->event.start_mark.line + 1,
+                           is_typed ? *text : CONFIG_EMPTY);
     int rc = is_typed ? s_resolve (reader, text, type) : 0;
     if (*type == CONFIG_NUMBER && s_is_tag (tag, "float") &&
         !strpbrk ((const char *) self->event.data.scalar.value, ".eE")) {
@@ -383,6 +385,10 @@ static int s_read_value (s_yaml_t *self, config_value_t *parent)
         return DT_ERR_INVALID;
     }
     value->marks = type == CONFIG_TEXT && s_is_bare (event) ? PROTOCOL_MARK_BARE : 0;
+    if (type == CONFIG_TEXT && s_is_tag (event->data.scalar.tag, "binary") &&
+        dt_utf8_is_valid (text.data, text.bytes)) {
+        value->marks = CONFIG_BINARY_MARKS;
+    }
     if (type == CONFIG_NUMBER && !event->data.scalar.tag && config_is_finite (value) &&
         config_is_one_of ((config_span_t){(const char *) event->data.scalar.value, 2},
                           "0o -. +.")) {

@@ -102,8 +102,8 @@ static void s_write_leaf (const config_value_t *value, int indent, dt_buffer_t *
         dt_buffer_printf (out, "%c%s", *value->text == '-' ? '-' : '+', strchr (value->text, '.'));
     } else if (value->type != CONFIG_TEXT) {
         config_print (out, value->text);
-    } else if (!dt_utf8_is_valid (value->text, value->bytes)) {
-        config_print (out, "!!binary ");
+    } else if (config_is_binary (value) || !dt_utf8_is_valid (value->text, value->bytes)) {
+        config_print (out, value->bytes > 0 ? "!!binary " : "!!binary \"\"");
         dt_base64_write (out, value->text, value->bytes);
     } else if (indent > 0 && s_can_be_block (config_text (value)) &&
                !s_is_mostly_indentation (config_text (value), indent)) {

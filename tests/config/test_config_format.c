@@ -116,6 +116,10 @@ static const struct {
     {"ini", "a=1\na=2\n\n", "f:2: a: duplicate key, first defined on line 1"},
     {"consul", "[{\"key\":\"a\"},\n{\"key\":\"a\"}]",
      "f:2: a: duplicate key, first defined on line 1"},
+    {"yaml", "a:\302\240b\nc: 1", "f:1: column 3 has a no-break space (U+00A0)"},
+    {"toml", "a = '\302\240'\n\342\200\213b = 2", "f:2: column 1 has an invisible character"},
+    {"toml", "a = 1\nb\342\200\211= 2", "f:2: column 2 has a Unicode space (U+2009)"},
+    {"json", "[\"\302\240\",]", "f:1: JSON does not allow a comma"},
     {"json", "[1,\n]", "f:2: JSON does not allow a comma"},
     {"json", "", "f:1: expected a JSON value, but the file ends"},
     {"json", "{} \"a", "f:1: expected the end"},
@@ -260,6 +264,7 @@ static const struct {
     {"php", "a = On\nb = \"On\"\nc = \"${D}/x\"\nd = DIR \"/x\"\n"},
     {"mysql", "[m]\nb = 1\na\nb = 2\n!includedir /d\n\n[c]\n\n[m]\na = \"x\"\n"},
     {"systemd", "[Socket]\nListenStream=1\nListenDatagram=2\nListenStream=\nListenStream=3\n"},
+    {"yaml", "a: !!binary aGk=\nb: hi\nc: !!binary \"\"\n"},
     {"env", "B=\"${A:-$C} it's\"\nA='$B'\n"},
 };
 
@@ -274,6 +279,24 @@ START_TEST (spelling_and_order_are_kept)
     ck_assert_int_eq (config_write (format, document, &out, &error), 0);
     ck_assert_str_eq (text_of (&out), text);
     dt_buffer_deinit (&out);
+    config_value_destroy (&document);
+}
+END_TEST
+
+START_TEST (an_invisible_character_in_the_place_of_a_space_is_noted)
+{
+    static const char text[] =
+        "db:\n\302\240\302\240port: 1\n\303\251: a\302\240b\nl:\n  -\302\240a";
+    dt_buffer_t notes = {0};
+    config_value_t *document = NULL;
+    config_error_t error;
+    ck_assert_int_eq (config_load (NULL, &(config_options_t){.notes = &notes}, CONFIG_FORMAT_YAML,
+                                   "f", text, strlen (text), &document, &error),
+                      0);
+#define NOTE                                                                                       \
+    ": a no-break space (U+00A0) is not white space, so it is stored in a name or a value\n"
+    ck_assert_str_eq (text_of (&notes), "f:2" NOTE "f:5" NOTE);
+    dt_buffer_deinit (&notes);
     config_value_destroy (&document);
 }
 END_TEST
@@ -480,6 +503,7 @@ int main (void)
     TCase *tests = tcase_create ("format");
     tcase_add_loop_test (tests, files_are_read_and_survive_round_trips, 0, COUNT_OF (FILES));
     tcase_add_test (tests, utf16_is_read);
+    tcase_add_test (tests, an_invisible_character_in_the_place_of_a_space_is_noted);
     tcase_add_loop_test (tests, faults_in_files_have_a_line_and_a_cause, 0, COUNT_OF (FAULTS));
     tcase_add_loop_test (tests, writers_name_the_key_that_they_cannot_hold, 0, COUNT_OF (UNFIT));
     tcase_add_loop_test (tests, output_is_quoted_for_other_readers, 0, COUNT_OF (OUTPUTS));
