@@ -33,7 +33,9 @@ def test_a_token_works_in_every_group_until_it_is_revoked(workspace: lib.Workspa
         check_equal(client.ask("GET", "/v1/keys/secret").status, 403)
     listed = guarded.admin("token", "ls", "-o", "json").records()
     check_equal([(t["id"], t["name"]) for t in listed], [(first["id"], "ci"), (second["id"], "")])
-    check(first["token"] not in guarded.admin("access", "show").text, "no token is stored")
+    shown = guarded.admin("access", "show").text
+    check(first["token"] not in shown, "no token is stored")
+    check(f"  token {first['id']} ci, expires " in shown and "role token" not in shown, shown)
     as_alice = ("--key", key, "token")
     guarded.admin(*as_alice, "new", "alice", "--ttl", "1h", code=DENIED)
     guarded.admin(*as_alice, "revoke", "alice", "ci", code=DENIED)

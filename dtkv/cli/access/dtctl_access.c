@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/dt_calendar.h"
 #include "base/dt_memory.h"
 #include "dtkv/cli/access/dtctl_admin_socket.h"
 #include "dtkv/cli/dtctl_advice.h"
@@ -19,6 +20,8 @@
 #include "dtkv/service/access/access_revoke.h"
 #include "dtkv/service/access/access_rule.h"
 #include "dtkv/service/access/access_team.h"
+#include "dtkv/service/access/access_token.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
@@ -43,6 +46,25 @@ static const char *s_directory (bool is_role)
     return is_role ? DTKV_ACCESS_PATH_ROLES : DTKV_ACCESS_PATH_WHO;
 }
 
+// A token is stored as a role that does not exist.
+static void s_show_line (dtctl_t *self, dt_bytes_t line)
+{
+    char text[PATH_BYTES], moment[DT_CALENDAR_BYTES];
+    access_record_t token;
+    (void) snprintf (text, sizeof text, "%.*s", (int) line.bytes, (const char *) line.data);
+    if (access_token_read_record (text, &token)) {
+        dt_calendar_write (token.expires_ms, moment);
+        (void) snprintf (text, sizeof text, "token %s%s%s, %s %.*s", token.id,
+                         *token.name ? " " : "", token.name,
+                         token.expires_ms <= service_wall_ms () ? "expired" : "expires",
+                         DT_CALENDAR_BYTES, moment);
+        line = dt_text (text);
+    }
+    dtctl_output_simple (self->out, "    ");
+    dtctl_output_simple_bytes (self->out, line.data, line.bytes);
+    dtctl_output_simple (self->out, "\n");
+}
+
 static void s_show_titled (dtctl_t *self, const char *title, dt_bytes_t name, dt_bytes_t text)
 {
     char shown[PATH_BYTES];
@@ -55,9 +77,7 @@ static void s_show_titled (dtctl_t *self, const char *title, dt_bytes_t name, dt
     dtctl_output_simple (self->out, "%s\n", shown);
     for (dt_bytes_t line; access_next_line (&text, &line);) {
         if (line.bytes > 0) {
-            dtctl_output_simple (self->out, "    ");
-            dtctl_output_simple_bytes (self->out, line.data, line.bytes);
-            dtctl_output_simple (self->out, "\n");
+            s_show_line (self, line);
         }
     }
 }

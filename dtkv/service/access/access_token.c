@@ -80,7 +80,7 @@ static bool s_next_line (dt_bytes_t *rule, char line[LINE_BYTES])
            snprintf (line, LINE_BYTES, "%.*s", (int) taken.bytes, (const char *) taken.data) >= 0;
 }
 
-static bool s_read_record (const char *line, access_record_t *record)
+bool access_token_read_record (const char *line, access_record_t *record)
 {
     int id_end = 0;
     *record = (access_record_t){0};
@@ -110,7 +110,7 @@ static bool s_find_key (dt_bytes_t rule, const char *id, char line[LINE_BYTES])
 bool access_token_next (dt_bytes_t rule, dt_bytes_t *left, access_record_t *record)
 {
     for (char line[LINE_BYTES]; s_next_line (left, line);) {
-        if (s_read_record (line, record) && s_find_key (rule, record->id, line)) {
+        if (access_token_read_record (line, record) && s_find_key (rule, record->id, line)) {
             return true;
         }
     }
@@ -126,7 +126,7 @@ static void s_remove (access_rule_t *rule, const char *which, dt_buffer_t *remov
     dt_buffer_append (&before, rule->text.data, rule->text.bytes);
     dt_buffer_clear (removed);
     for (dt_bytes_t left = dt_bytes (before.data, before.bytes); s_next_line (&left, line);) {
-        if (s_read_record (line, &record) &&
+        if (access_token_read_record (line, &record) &&
             (which ? strcmp (which, record.id) == 0 || strcmp (which, record.name) == 0
                    : record.expires_ms <= service_wall_ms ())) {
             (void) access_rule_remove (rule, line);

@@ -45,6 +45,9 @@ typedef struct {
     char name[ACCESS_TOKEN_NAME_BYTES_MAX + 1]; // May be empty.
 } access_record_t;
 
+// Read a line of a rule. False: it is not the record of a token.
+bool access_token_read_record (const char *line, access_record_t *record);
+
 // Take the next token off `left`, which begins as the whole rule. False: there is none.
 bool access_token_next (dt_bytes_t rule, dt_bytes_t *left, access_record_t *record);
 
