@@ -145,6 +145,9 @@ void cross_decide_on_heard (cross_coordinator_t *self, cross_transaction_t *tran
     if (verdict->vote.bytes == 0 || !cross_transaction_take_vote (transaction, 0, verdict->vote)) {
         const size_t blamed = verdict->blamed < transaction->count ? verdict->blamed : 0;
         answer = cross_answer_with_text (answer, &transaction->parts[blamed]);
+        if (answer.code == DTKV_SPANS_GROUPS && transaction->obstacle) {
+            answer.text = transaction->obstacle;
+        }
         cross_transaction_answer (self, transaction, &answer);
     } else if (transaction->unanswered == 0) {
         cross_transaction_answer_joined (self, transaction, answer.index);

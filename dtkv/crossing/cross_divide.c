@@ -41,9 +41,8 @@ static uint8_t s_part_of (void *context, msgpack_slice_t path)
     return s_add_part (routing->transaction, group);
 }
 
-// False if the request cannot be divided. `decoded`: as for dtkv_split_init.
-static bool s_split (cross_coordinator_t *self, cross_transaction_t *transaction,
-                     const dtkv_request_t *decoded)
+static bool s_try_split (cross_coordinator_t *self, cross_transaction_t *transaction,
+                         const dtkv_request_t *decoded)
 {
     const net_request_t *request = transaction->request->items;
     const msgpack_slice_t body = {request->body, request->body_bytes};
@@ -57,6 +56,33 @@ static bool s_split (cross_coordinator_t *self, cross_transaction_t *transaction
     return dtkv_spread_write (spread, request->operation, body) &&
            dtkv_split_init (&transaction->split, spread->operation, dtkv_slice_of (&spread->body),
                             NULL, s_part_of, &routing);
+}
+
+// The limit that a request which could not be divided has exceeded; or NULL.
+static const char *s_obstacle (const cross_transaction_t *transaction)
+{
+    _Static_assert(DTKV_PARTS_MAX == 255 && DTKV_ROUTES_MAX == 4096, "the texts name the limits");
+    const dtkv_spread_t *spread = &transaction->spread;
+    const dt_buffer_t *places = &transaction->split.places;
+    if (spread->table.count > DTKV_ROUTES_MAX) {
+        return "one request can reach at most 4096 mount points; split it into several requests";
+    }
+    if (spread->body.bytes > DTKV_SPREAD_BYTES_MAX) {
+        return "the paths of the mount points that one request reaches can have at most 8 MiB for "
+               "all its operations; split it into several requests";
+    }
+    return places->bytes > 0 && memchr (places->data, DTKV_PARTS_MAX, places->bytes)
+               ? "one request can span at most 255 groups; split it into several requests"
+               : NULL;
+}
+
+// False if the request cannot be divided. `decoded`: as for dtkv_split_init.
+static bool s_split (cross_coordinator_t *self, cross_transaction_t *transaction,
+                     const dtkv_request_t *decoded)
+{
+    const bool divides = s_try_split (self, transaction, decoded);
+    transaction->obstacle = divides ? NULL : s_obstacle (transaction);
+    return divides;
 }
 
 // A write that seems to belong to one group goes to the home as it is, which may answer MOVED.

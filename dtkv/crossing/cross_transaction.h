@@ -50,6 +50,7 @@ typedef struct {
     bool has_exceeded;    // Its parts have seemed to exceed a quota before.
     bool is_spanning;     // The home has said so.
     bool is_unsupported;  // A group cannot take part.
+    const char *obstacle; // The limit that has kept it from being divided; or NULL.
     bool has_asked_again; // After a group's refusal.
     bool is_described;    // The home has told its sessions,
     dt_buffer_t sessions; // which are these.

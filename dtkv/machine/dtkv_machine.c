@@ -124,7 +124,9 @@ static int s_check (const dt_machine_t *self, uint32_t operation, const uint8_t 
                    ? dtkv_watch_validate (operation, body, bytes)
                    : dtkv_operation_admit ((uint16_t) operation, body, bytes, s_limits_now (self));
     if (code != 0) {
-        *text = dtkv_refusal_text (operation, code);
+        static _Thread_local char why[DTKV_REFUSAL_BYTES];
+        const dtkv_refused_t refused = {operation, {body, bytes}, s_limits_now (self), code};
+        *text = dtkv_refusal_text (refused, why);
     } else if (atomic_load_explicit (&s_of_const (self)->is_full_of_copies, memory_order_relaxed) &&
                dtkv_room_adds_copies ((uint16_t) operation, body, bytes)) {
         *text = "the queues' copies of messages already take a quarter of memory-max; discard dead "

@@ -178,7 +178,9 @@ static int s_load (const hard_state_options_t *options, vfs_file_t *file, loaded
         return rc;
     }
     if (loaded->file_bytes < FILE_BYTES_MIN) {
-        return s_refuse (options, DT_ERR_CORRUPT, "the file is too short");
+        return s_refuse (options, DT_ERR_CORRUPT,
+                         "the file is too short, so the node's Raft term and vote are lost; "
+                         "replace the node under a new id (dtctl member replace)");
     }
     rc = s_load_slots (options, file, loaded);
     if (rc == DT_ERR_NEWER_FORMAT) {

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "dtkv/client/dt_client_txn.h"
 #include "tests/client/client_fixture.h"
 
 static fake_server_t *server;
@@ -184,6 +185,15 @@ START_TEST (wrong_arguments_are_refused_before_anything_is_sent)
     dt_txn_else (txn);
     ck_assert_int_eq (s_commit (&txn, NULL), DT_INVALID);
     ck_assert_int_eq (dt_client_transaction (client, NULL, NULL, NULL), DT_INVALID);
+    txn = dt_txn_new ();
+    for (int depth = 0; depth < 4; depth++) {
+        dt_txn_t *inner = txn;
+        txn = dt_txn_new ();
+        dt_txn_nested (txn, inner);
+        dt_txn_destroy (&inner);
+    }
+    ck_assert_int_eq (s_commit (&txn, NULL), DT_INVALID);
+    ck_assert_str_eq (dt_client_why (), "transactions can be nested at most 3 levels deep");
     dt_bytes_t wrong = dt_bytes (NULL, 1);
     ck_assert_int_eq (dt_client_move (client, wrong, dt_text ("a"), NULL, NULL), DT_INVALID);
     ck_assert_int_eq (dt_client_increment (client, wrong, 1, NULL, NULL), DT_INVALID);

@@ -507,7 +507,21 @@ START_TEST (pieces_cannot_multiply_a_request_without_limit)
     }
     dt_buffer_append (&lists, "]]", 3);
     EXPECT (TRANSACTION, (const char *) lists.data, SPANS_GROUPS);
+    ck_assert_ptr_nonnull (strstr (s_world->calls[s_world->calls_count - 1].text, "at most 8 MiB"));
     dt_buffer_deinit (&lists);
+}
+END_TEST
+
+START_TEST (a_removal_that_reaches_too_far_is_told_its_limit)
+{
+    char body[64];
+    for (int i = 0; i < (_i ? 4097 : 255); i++) {
+        snprintf (body, sizeof body, "['a.m%d' %d]", i, _i ? 2 : 10 + i);
+        MUST (s_one, MOUNT, body);
+    }
+    EXPECT (REMOVE, "['a' 4]", SPANS_GROUPS);
+    ck_assert_ptr_nonnull (strstr (s_world->calls[s_world->calls_count - 1].text,
+                                   _i ? "at most 4096 mount points" : "at most 255 groups"));
 }
 END_TEST
 
@@ -567,6 +581,7 @@ int main (void)
     tcase_add_test (tcase, the_types_of_a_directory_stay_as_they_were_at_the_vote);
     tcase_add_loop_test (tcase, a_batch_ends_whenever_an_earlier_item_begins_to_fail, 0, 40);
     tcase_add_test (tcase, an_owned_key_in_the_home_may_precede_a_move);
+    tcase_add_loop_test (tcase, a_removal_that_reaches_too_far_is_told_its_limit, 0, 2);
     tcase_add_test (tcase, pieces_cannot_multiply_a_request_without_limit);
     tcase_add_loop_test (tcase, no_client_can_send_a_piece, 0, 6);
     suite_add_tcase (suite, tcase);

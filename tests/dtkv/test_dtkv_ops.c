@@ -677,11 +677,31 @@ START_TEST (operations_are_known_and_read_or_write)
     ck_assert (!dtkv_operation_known (PROTOCOL_STATUS));
     ck_assert (!dtkv_operation_known (PROTOCOL_COMMAND));
     ck_assert (!dtkv_operation_known (7));
-    ck_assert_str_eq (dtkv_refusal_text (PROTOCOL_GET, DTKV_CLIENT_REQ_ERROR),
-                      "get takes [ path, flags ? ]");
     ck_assert (dtkv_operation_writes (PROTOCOL_PUT, NULL, 0));
     ck_assert (!dtkv_operation_writes (PROTOCOL_LIST, NULL, 0));
     ck_assert (dtkv_operation_writes (PROTOCOL_TRANSACTION, "\xc0", 1));
+}
+END_TEST
+
+START_TEST (a_refusal_names_the_limit_that_was_exceeded)
+{
+    static const struct {
+        uint16_t operation;
+        const char *body, *text;
+    } cases[] = {
+        {PROTOCOL_GET, "[]", "get takes [ path, flags ? ]"},
+        {PROTOCOL_GET, "['a.b.c']", "the path has more names than depth_max, which is 2"},
+        {PROTOCOL_GET, "['abcdefg']", "the path is longer than key_bytes_max, which is 6 bytes"},
+        {PROTOCOL_PUT, "['a' '1234']", "the value is longer than value_bytes_max, which is 3 bytes"},
+    };
+    const dtkv_limits_t limits = {.key_bytes_max = 6, .value_bytes_max = 3, .depth_max = 2};
+    char text[DTKV_REFUSAL_BYTES];
+    dt_buffer_t body = {0};
+    kv_pack (&body, cases[_i].body);
+    const int code = dtkv_operation_admit (cases[_i].operation, body.data, body.bytes, &limits);
+    const dtkv_refused_t refused = {cases[_i].operation, {body.data, body.bytes}, &limits, code};
+    ck_assert_str_eq (dtkv_refusal_text (refused, text), cases[_i].text);
+    dt_buffer_deinit (&body);
 }
 END_TEST
 
@@ -779,6 +799,7 @@ int main (void)
     for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++) {
         tcase_add_test (tcase, tests[i]);
     }
+    tcase_add_loop_test (tcase, a_refusal_names_the_limit_that_was_exceeded, 0, 4);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -414,6 +414,7 @@ START_TEST (short_file_is_corrupt)
     file->ops->close (file);
     hard_state_value_t value;
     ck_assert_int_eq (hard_state_open (&options, &state, &value), DT_ERR_CORRUPT);
+    ck_assert_ptr_nonnull (strstr (h.last_log, "replace the node"));
 }
 END_TEST
 

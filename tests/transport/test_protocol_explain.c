@@ -12,6 +12,9 @@
         (const uint8_t *) (text), sizeof (text) - 1                                                \
     }
 
+// A transaction whose only operation is another one, of so many bytes.
+#define NEST(bytes) "\x92\x90\x91\x92\x59\xc4" bytes
+
 typedef struct {
     uint32_t operation;
     msgpack_slice_t body;
@@ -55,6 +58,14 @@ static const case_t s_bodies[] = {
     {PROTOCOL_TRANSACTION, HEX ("\x92\x90\x91\x92\x06\x92\xa1p\x05"), "`value` is a number"},
     {PROTOCOL_TRANSACTION, HEX ("\x92\x90\x91\x92\x06\x80"),
      "`body` is a map, but must be an array"},
+    {PROTOCOL_TRANSACTION, HEX (NEST ("\x11") NEST ("\x0a") NEST ("\x03") "\x92\x90\x90"), NULL},
+    {PROTOCOL_TRANSACTION,
+     HEX (NEST ("\x18") NEST ("\x11") NEST ("\x0a") NEST ("\x03") "\x92\x90\x90"),
+     "transactions can be nested at most 3 levels deep"},
+    {PROTOCOL_TRANSACTION, HEX (NEST ("\x09") "\x92\x90\x91\x92\x06\x92\xa1p\x05"),
+     "`value` is a number"},
+    {PROTOCOL_TRANSACTION, HEX ("\x92\x90\x91\x92\x5e\x90"),
+     "guarded cannot be part of a transaction"},
     {PROTOCOL_GUARDED, HEX ("\x93\x91\x92\xa1l\xc3\x06\x90"), "`token` is true or false"},
     {PROTOCOL_GUARDED, HEX ("\x93\x91\x92\xa1l\x05\x06\x91\xa1p"), "`value` is missing"},
     {PROTOCOL_WATCH_ADD, HEX ("\x92\x03\x91\x93\x01\xa1p\x81\x04\x01"), "`initial` is a number"},

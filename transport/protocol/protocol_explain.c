@@ -139,12 +139,14 @@ static const s_term_t s_terms[] = {
 typedef struct {
     dt_buffer_t *out;
     msgpack_cursor_t cursor;
-    uint32_t operation; // whose body is read; 0: the request itself
-    uint64_t last;      // number that was read last
-    unsigned nested;    // bodies inside each other
-    bool strict;        // unknown elements and keys are wrong
-    uint32_t *elements; // Counts the elements read, up to PROTOCOL_EXPLAINED_MAX. May be NULL.
-    bool has_given_up;  // That limit was reached.
+    uint32_t operation;  // whose body is read; 0: the request itself
+    uint64_t last;       // number that was read last
+    unsigned nested;     // bodies inside each other
+    unsigned depth;      // transactions inside each other, below the outermost
+    bool strict;         // unknown elements and keys are wrong
+    uint32_t *elements;  // Counts the elements read, up to PROTOCOL_EXPLAINED_MAX. May be NULL.
+    bool has_given_up;   // That limit was reached.
+    bool is_well_formed; // The refusal has another cause than the form, so that is not shown.
 } s_reader_t;
 
 // Refusals ----------------------------------------------------------------------------------------
@@ -303,6 +305,27 @@ static bool s_bool (s_reader_t *self, const char *word)
     return true;
 }
 
+// A transaction in another one is packed into bytes.
+static bool s_inner_transaction (s_reader_t *self, const char *word, const char *form)
+{
+    if (msgpack_cursor_kind (&self->cursor) != MSGPACK_KIND_BYTES) {
+        return s_not (self, word, "text or bytes");
+    }
+    if (self->depth == PROTOCOL_TRANSACTION_NESTED_MAX) {
+        dt_buffer_printf (self->out, PROTOCOL_TRANSACTION_TOO_DEEP);
+        self->is_well_formed = true;
+        return false;
+    }
+    const msgpack_slice_t packed = msgpack_cursor_bytes (&self->cursor);
+    const msgpack_cursor_t rest = self->cursor;
+    msgpack_cursor_init (&self->cursor, packed.data, packed.bytes);
+    self->depth++;
+    const bool good = s_array (self, word, form);
+    self->depth--;
+    self->cursor = rest;
+    return good;
+}
+
 // What the operation before it takes. A request's own body is looked at by protocol_explain_body.
 static bool s_body (s_reader_t *self, const char *word)
 {
@@ -311,7 +334,13 @@ static bool s_body (s_reader_t *self, const char *word)
     const char *form = row ? strchr (row->form, '[') : NULL;
     msgpack_kind_t kind = msgpack_cursor_kind (&self->cursor);
     if (self->operation == PROTOCOL_TRANSACTION && self->last == PROTOCOL_TRANSACTION) {
-        return s_bytes (self, word); // one in another, packed
+        return s_inner_transaction (self, word, form);
+    }
+    if (self->operation == PROTOCOL_TRANSACTION && row && self->last != PROTOCOL_PATCH &&
+        !protocol_may_be_inside (self->last, PROTOCOL_INSIDE_TRANSACTION)) {
+        dt_buffer_printf (self->out, "%s cannot be part of a transaction", row->name);
+        self->is_well_formed = true;
+        return false;
     }
     if (kind != MSGPACK_KIND_ARRAY && kind != MSGPACK_KIND_NIL) {
         return s_not (self, word, "an array");
@@ -508,7 +537,9 @@ static bool s_explain (s_reader_t self, msgpack_slice_t body)
     if ((form ? s_array (&self, "body", form) : s_nothing (&self)) || self.has_given_up) {
         return false;
     }
-    dt_buffer_printf (self.out, "; %s", row->form);
+    if (!self.is_well_formed) {
+        dt_buffer_printf (self.out, "; %s", row->form);
+    }
     s_end (self.out);
     return true;
 }

@@ -30,4 +30,8 @@ bool protocol_explain_refusal (dt_buffer_t *out, const protocol_request_t *reque
 // The same of what protocol_frame_next refused last; says something in any case.
 void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame);
 
+// How many levels of transactions there may be below the outermost one, and the refusal of more.
+enum { PROTOCOL_TRANSACTION_NESTED_MAX = 3 };
+#define PROTOCOL_TRANSACTION_TOO_DEEP "transactions can be nested at most 3 levels deep"
+
 #endif // PROTOCOL_EXPLAIN_H

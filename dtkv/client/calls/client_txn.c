@@ -15,6 +15,7 @@
 #include "dtkv/client/wire/client_timer_body.h"
 #include "dtkv/client/wire/client_work_body.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_explain.h"
 
 // Kinds of conditions, docs/internals/PROTOCOL.md section 4.
 enum {
@@ -31,8 +32,6 @@ enum {
     IF_TOPIC_END = 10,
     IF_POSITION = 11,
 };
-
-enum { NESTED_MAX = 3 };
 
 typedef struct {
     dt_buffer_t packed;
@@ -484,7 +483,7 @@ void dt_txn_nested (dt_txn_t *self, const dt_txn_t *nested)
 {
     s_list_t *branch = &self->branches[self->branch];
     self->nested = self->nested > nested->nested ? self->nested : nested->nested + 1;
-    self->invalid |= nested->invalid || self->nested > NESTED_MAX;
+    self->invalid |= nested->invalid;
     self->lacks_bound |= nested->lacks_bound;
     self->writes |= nested->writes;
     self->attaches |= nested->attaches;
@@ -506,6 +505,9 @@ int dt_client_transaction_async (dt_client_t *self, const dt_txn_t *txn,
         return client_refuse (
             DT_INVALID,
             "the transaction is NULL, or an invalid condition or operation was added to it");
+    }
+    if (txn->nested > PROTOCOL_TRANSACTION_NESTED_MAX) {
+        return client_refuse (DT_INVALID, PROTOCOL_TRANSACTION_TOO_DEEP);
     }
     if (txn->lacks_bound) {
         return client_refuse (DT_INVALID, CLIENT_NO_BOUND);

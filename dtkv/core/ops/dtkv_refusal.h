@@ -3,10 +3,20 @@
 #ifndef DTKV_REFUSAL_H
 #define DTKV_REFUSAL_H
 
-#include <stdint.h>
+#include "dtkv/core/tree/dtkv_limits.h"
+#include "transport/protocol/msgpack_cursor.h"
 
-// What is wrong with a request that dtkv_operation_validate or dtkv_watch_validate refused with a
-// code, the limit and the remedy. Static.
-const char *dtkv_refusal_text (uint32_t operation, int code);
+// A request that dtkv_operation_validate or dtkv_watch_validate refused with a code.
+typedef struct {
+    uint32_t operation;
+    msgpack_slice_t body;
+    const dtkv_limits_t *limits; // By which it was judged.
+    int code;
+} dtkv_refused_t;
+
+enum { DTKV_REFUSAL_BYTES = 128 };
+
+// What is wrong with it, the limit and the remedy. The result is static, or is written to `text`.
+const char *dtkv_refusal_text (dtkv_refused_t refused, char text[DTKV_REFUSAL_BYTES]);
 
 #endif // DTKV_REFUSAL_H

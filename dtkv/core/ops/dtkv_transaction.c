@@ -5,11 +5,15 @@
 #include "dtkv/core/ops/dtkv_compare.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_level.h"
+#include "transport/protocol/protocol_explain.h"
 #include "transport/protocol/protocol_operation.h"
 
 // Of what an operation holds, where the body, the list and the item are arrays already and the
 // request is one around them.
 enum { ITEM_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 4 };
+
+_Static_assert((int) DTKV_TRANSACTION_NESTED_MAX == (int) PROTOCOL_TRANSACTION_NESTED_MAX,
+               "a refusal names the limit");
 
 // Read the header of an array and how many elements there are behind the first `required`.
 static uint32_t s_open (msgpack_cursor_t *cursor, uint32_t required)

@@ -12,10 +12,7 @@
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 
-enum {
-    HEADER_BYTES = 5,
-    BODY_BYTES_MAX = 8 << 20, // Each operation can become a piece for every mount point.
-};
+enum { HEADER_BYTES = 5 };
 
 typedef enum { LIVE, GONE, UNSURE } s_state_t;
 
@@ -108,8 +105,8 @@ static uint32_t s_group_of_parent (s_writer_t *self, const dtkv_path_t *path)
 // The next mount point that is still there, from position *at on; or NULL.
 static const dtkv_hop_t *s_next_live (s_writer_t *self, size_t *at, size_t end)
 {
-    self->is_possible &= self->spread->body.bytes <= BODY_BYTES_MAX;
-    while (*at < end && self->spread->body.bytes <= BODY_BYTES_MAX) {
+    self->is_possible &= self->spread->body.bytes <= DTKV_SPREAD_BYTES_MAX;
+    while (*at < end && self->spread->body.bytes <= DTKV_SPREAD_BYTES_MAX) {
         const dtkv_hop_t *hop = &self->spread->table.hops[(*at)++];
         if (s_is_live (self, hop)) {
             return hop;

@@ -14,6 +14,9 @@
 #include "dtkv/core/modules/cross/dtkv_split.h"
 #include "dtkv/core/ops/dtkv_reach.h"
 
+// Each operation can become a piece for every mount point.
+enum { DTKV_SPREAD_BYTES_MAX = 8 << 20 };
+
 // Zero it, and set the first four fields. It borrows the request's body.
 typedef struct {
     uint32_t home;
