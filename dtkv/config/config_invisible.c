@@ -49,9 +49,8 @@ static s_found_t s_clean (config_span_t rest, uint32_t line_max, dt_buffer_t *ou
 // The cause is not guessed: the file is read again without these characters, and must get further.
 void config_blame_invisible (config_reader_t *self, int (*read) (config_reader_t *reader))
 {
-    // The reader may have named a character itself.
-    if (strstr (self->error->text, " U+") || strstr (self->error->text, "byte order mark")) {
-        return;
+    if (self->format == CONFIG_FORMAT_JSON || self->format == CONFIG_FORMAT_JSONC) {
+        return; // Their reader names every character that it refuses.
     }
     dt_buffer_t text = {0};
     config_error_t error = {0};
