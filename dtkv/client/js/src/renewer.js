@@ -62,7 +62,7 @@ export class Renewer {
       this.#client.core.warn?.(`leases are not extended while the event loop is blocked: ${error}`);
     };
     try {
-      const workerData = { ...this.#settings, key: this.#keys?.key };
+      const workerData = { ...this.#settings, key: this.#keys?.key, begun: Date.now() };
       const file = ownFile('renewer_thread.js');
       const thread = (this.#thread = new Thread(file, { workerData, execArgv: [] }));
       thread.on('error', fail);

@@ -1,5 +1,5 @@
 // The thread of renewer.js. It keeps asking whether the event loop runs, and extends leases when that is not so.
-// It connects only then, unless a lease is short.
+// It connects only then, unless a lease is short or the machine is starved: connecting starts a process.
 
 import { clearInterval, setInterval } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
@@ -11,11 +11,14 @@ import { encode } from './wire.js';
 /** @import { Lease } from './renewer.js' */
 
 const LOOK_MS = 100;
-const CONNECT_MS = 10000; // the first job waits no longer for the connection
+const START_MS = Date.now() - workerData.begun || 0; // of this thread, which shows how busy the machine is
+const IS_STARVED = START_MS > 500;
+const CONNECT_MS = 10000 + 10 * START_MS; // the first job waits no longer for the connection
 const BLOCKED = 'the job timeout has passed while a handler blocked the event loop';
 
 const port = /** @type {import('node:worker_threads').MessagePort} */ (parentPort);
 /** @type {Map<number, Lease & { due: number }>} */ const leases = new Map();
+/** @type {Set<number>} */ const keeping = new Set(); // the takes that have a request in flight
 /** @type {Client | undefined} */ let client;
 let { key } = workerData;
 let askedAt = Infinity; // of the question that has no answer yet
@@ -44,8 +47,8 @@ async function keep({ path, token, lease, until, started }) {
 
 function look() {
   const now = performance.now();
-  for (const take of leases.values()) {
-    if (now < take.due) continue;
+  for (const [id, take] of leases) {
+    if (now < take.due || keeping.has(id)) continue;
     // If the store's connection closes meanwhile, the jobs last only as long as its session.
     const patience = Math.min(take.lease, workerData.ttl) / 6;
     if (askedAt === Infinity) {
@@ -54,7 +57,8 @@ function look() {
     } else if (now - askedAt < patience) {
       continue;
     } else {
-      void keep(take);
+      keeping.add(id);
+      void keep(take).finally(() => keeping.delete(id));
     }
     take.due = now + patience;
   }
@@ -67,7 +71,7 @@ port.on('message', async (message) => {
     port.close();
     await client?.close();
   } else if (message.prepares) {
-    if (message.isShort) {
+    if (message.isShort || IS_STARVED) {
       client ??= connect();
       await Promise.race([client.ready, setTimeout(CONNECT_MS, undefined, { ref: false })]);
     }

@@ -1,7 +1,7 @@
 // The renewer's thread: its start, and its work beside a client that loses its first request.
 
 import assert from 'node:assert/strict';
-import { on } from 'node:events';
+import { on, once } from 'node:events';
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,13 +31,13 @@ const STAND_INS = {
     }`,
 };
 
-/** @param {import('node:test').TestContext} t */
-function startThread(t) {
+/** @param {import('node:test').TestContext} t @param {number} [begun] by Date.now */
+function startThread(t, begun) {
   const folder = mkdtempSync(join(tmpdir(), 'renewer-'));
   const file = join(folder, 'renewer_thread.js');
   cpSync(new URL('../src/renewer_thread.js', import.meta.url), file);
   for (const [name, text] of Object.entries(STAND_INS)) writeFileSync(join(folder, name), text);
-  const thread = new Worker(file, { workerData: { ttl: 6 } });
+  const thread = new Worker(file, { workerData: { ttl: 6, begun } });
   t.after(async () => {
     await thread.terminate();
     rmSync(folder, { recursive: true });
@@ -64,6 +64,12 @@ test('the thread connects in advance for a short lease, and only then', async (t
     if (message.isShort) break;
   }
   assert.deepEqual(events, [false, 'connected', true]);
+});
+
+test('a thread that was slow to start connects in advance for any lease', async (t) => {
+  const thread = startThread(t, Date.now() - 1000);
+  thread.postMessage({ prepares: true, isShort: false });
+  assert.deepEqual(await once(thread, 'message'), ['connected']);
 });
 
 test('no job starts before the thread has started', async (t) => {
