@@ -211,7 +211,7 @@ static int s_configure (const s_port_t *self, void *socket)
         {ZMQ_RCVTIMEO, 0},         //
         {ZMQ_SNDHWM, options->send_messages_max ? options->send_messages_max : 20000},
         {ZMQ_RCVHWM, options->receive_messages_max ? options->receive_messages_max : 1000},
-        {ZMQ_HANDSHAKE_IVL, 5000},     // connections that say nothing
+        {ZMQ_HANDSHAKE_IVL, 10000},    // connections that say nothing; it takes four round trips
         {ZMQ_HEARTBEAT_IVL, 0},        // see above
         {ZMQ_TCP_KEEPALIVE, 1},        // clients that vanished without a word are found ...
         {ZMQ_TCP_KEEPALIVE_IDLE, 30},  // ... after 30 + 3 * 10 seconds

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "dtkv/client/open/client_open.h"
 #include "dtkv/service/service_retry.h"
 
 enum { S_RETRY_MS = 500, S_REMIND_MS = 60000, S_READ_ONLY = -1 };
@@ -65,6 +66,9 @@ static int s_connect (dtctl_t *self, bool may_wait)
         int rc = self->shell->client ? 0 : dtctl_connect (self->shell);
         self->client = self->shell->client;
         self->limits = self->shell->limits;
+        if (rc == 0) {
+            client_open_set_patience (self->client, self->timeout_ms);
+        }
         return rc;
     }
     dt_client_options_t options;
@@ -78,7 +82,8 @@ static int s_connect (dtctl_t *self, bool may_wait)
     options.session = self->session_ttl_ms > 0;
     options.session_ttl_ms = self->session_ttl_ms;
     uint64_t start_ms = dtctl_now_ms ();
-    int code = dtctl_open (&self->secret, &self->client, &options, error, sizeof error);
+    int code =
+        dtctl_open (&self->secret, &self->client, &options, self->timeout_ms, error, sizeof error);
     self->spent_ms = (uint32_t) (dtctl_now_ms () - start_ms);
     if (code == DT_SUCCESS) {
         code = dt_client_limits (self->client, &self->limits);

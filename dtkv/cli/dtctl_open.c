@@ -76,7 +76,8 @@ const char *dtctl_secret_of_others (dtctl_secret_t *self)
 }
 
 static int s_open_with_key (dtctl_secret_t *self, dt_client_t **client,
-                            const dt_client_options_t *options, char *error, size_t error_bytes)
+                            const dt_client_options_t *options, uint32_t timeout_ms, char *error,
+                            size_t error_bytes)
 {
     key_file_complaint_t why;
     if (s_load (self, &why) != 0) {
@@ -85,7 +86,8 @@ static int s_open_with_key (dtctl_secret_t *self, dt_client_t **client,
     }
     dt_buffer_t text = {0};
     key_file_format (&self->file, &text);
-    const client_open_key_t key = {.text = dt_bytes (text.data, text.bytes), .file = self->path};
+    const client_open_key_t key = {
+        .text = dt_bytes (text.data, text.bytes), .file = self->path, .patience_ms = timeout_ms};
     int code = client_open_following (client, options, &key, error, error_bytes);
     curve_wipe (text.data, text.capacity);
     dt_buffer_deinit (&text);
@@ -93,7 +95,7 @@ static int s_open_with_key (dtctl_secret_t *self, dt_client_t **client,
 }
 
 int dtctl_open (dtctl_secret_t *self, dt_client_t **client, const dt_client_options_t *options,
-                char *error, size_t error_bytes)
+                uint32_t timeout_ms, char *error, size_t error_bytes)
 {
     static const char *const files[] = {"ipc://", NULL};
     static const char *const here[] = {"ipc://", "tcp://127.",
@@ -103,14 +105,15 @@ int dtctl_open (dtctl_secret_t *self, dt_client_t **client, const dt_client_opti
     bool may_be_plain =
         is_file || (!self->is_named && !self->is_in_use && s_are (options->endpoints, here));
     if (!has_key || may_be_plain) {
-        int code = dt_client_open (client, options, error, error_bytes);
+        const client_open_key_t none = {.is_plain = true, .patience_ms = timeout_ms};
+        int code = client_open_following (client, options, &none, error, error_bytes);
         if (code != DT_DENIED || !has_key) {
             // A node's admin socket is never encrypted, even if its other sockets are.
             self->is_plain |= code == DT_SUCCESS && !is_file;
             return code;
         }
     }
-    int code = s_open_with_key (self, client, options, error, error_bytes);
+    int code = s_open_with_key (self, client, options, timeout_ms, error, error_bytes);
     self->is_in_use |= code == DT_SUCCESS;
     return code;
 }

@@ -36,8 +36,9 @@ void dtctl_secret_deinit (dtctl_secret_t *self);
 const char *dtctl_secret_of_others (dtctl_secret_t *self);
 
 // As dt_client_open. What the first client that comes about needed holds for those after it.
-// DT_DENIED, too: the user's own key is needed and cannot be used.
+// DT_DENIED, too: the user's own key is needed and cannot be used. `timeout_ms` is that of the command,
+// which also governs the steps that have a briefer one (client_open_set_patience).
 int dtctl_open (dtctl_secret_t *self, dt_client_t **client, const dt_client_options_t *options,
-                char *error, size_t error_bytes);
+                uint32_t timeout_ms, char *error, size_t error_bytes);
 
 #endif // DTCTL_OPEN_H

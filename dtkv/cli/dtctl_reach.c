@@ -18,7 +18,8 @@ static int s_open (void *context, dt_client_t **client_p, const dt_client_option
     dtctl_secret_t secret; // dtctl_open changes it, and several threads may be here.
     dtctl_secret_copy (&secret, &self->secret);
     why[0] = 0;
-    const int code = dtctl_open (&secret, client_p, options, why, DTCTL_ERROR_BYTES);
+    const int code =
+        dtctl_open (&secret, client_p, options, self->timeout_ms, why, DTCTL_ERROR_BYTES);
     dtctl_secret_deinit (&secret);
     dtctl_note_connections (code, why);
     if (code == DT_DENIED && !self->secret.path && strncmp (self->endpoints, "ipc://", 6) == 0 &&

@@ -15,7 +15,6 @@
 #include "transport/protocol/protocol_revoked.h"
 
 enum {
-    WAIT_MS = 3000, // For all groups together.
     PAUSE_MS = 10,
     TIMERS_MAX = 100000, // Of all topics together.
 };
@@ -180,7 +179,7 @@ void dtctl_revoked_note (dtctl_t *self, const char *rule, dt_bytes_t lost)
     s_survey_t survey = {.dtctl = self,
                          .rule = rule,
                          .lost.rights = ~(uint32_t) PROTOCOL_RIGHT_OPERATE,
-                         .retry = service_retry (WAIT_MS, PAUSE_MS, NULL)};
+                         .retry = service_retry (self->timeout_ms, PAUSE_MS, NULL)};
     const dt_call_options_t options = dtctl_call_options (self, 0);
     (void) access_paths_find (&survey.lost, DTCTL_CALLER (self), lost);
     if (survey.lost.count > 0) {

@@ -283,7 +283,8 @@ typedef struct {
 } dt_topic_page_t;
 
 // Read one page. The wait is cut to half of the client's attempt_timeout_ms, so that a node that
-// waits can be distinguished from one that hangs. After an empty page, ask again.
+// waits can be distinguished from one that hangs. After an empty page, ask again. The call outlasts its
+// timeout while the page keeps arriving.
 DT_PUBLIC int dt_client_topic_read (dt_client_t *self, dt_bytes_t path, const dt_topic_read_t *read,
                                     const dt_call_options_t *options, dt_result_t **result_p);
 DT_PUBLIC int dt_client_topic_read_async (dt_client_t *self, dt_bytes_t path,

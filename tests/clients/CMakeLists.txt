@@ -61,8 +61,11 @@ add_test (NAME clients_zones_sync COMMAND ${slow} ${python_runner} sync)
 add_test (NAME clients_zones_asyncio COMMAND ${slow} --guarded ${python_runner} asyncio)
 add_test (NAME clients_zones_programs
           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_slow_programs.py ${CMAKE_BINARY_DIR})
+add_test (NAME clients_zones_links
+          COMMAND ${deps_js} /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_slow_links.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_slow_write_c clients_zones_c clients_zones_c_encrypted clients_zones_js clients_zones_sync
-                      clients_zones_asyncio clients_zones_programs PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
+                      clients_zones_asyncio clients_zones_programs clients_zones_links
+                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 # The case of watches above subtrees that move, and the same at random.
 set (merged ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded --case merged_watches)

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A worker for tests/e2e/test_workers.py: `worker.py sync|asyncio ENDPOINT OPTIONS TOPIC...`. A message is a shell
 command. One that begins with "block " blocks the event loop, and any other one ignores cancellation. One that ends
-with "no ack" leaves the acknowledgement to `run`."""
+with "no ack" leaves the acknowledgement to `run`. Any "#" at the end is padding."""
 
 import asyncio
 import contextlib
@@ -24,7 +24,7 @@ if "patience" in options:
 
 
 def run(job: dongting.Job | aio.Job) -> None:
-    subprocess.run(job.value.removeprefix(b"block "), shell=True, check=True)
+    subprocess.run(job.value.removeprefix(b"block ").rstrip(b"#"), shell=True, check=True)
 
 
 def main() -> None:

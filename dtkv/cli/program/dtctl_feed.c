@@ -82,8 +82,9 @@ static void *s_connect (void *user)
     options.group = self->ctl->group;
     options.timeout_ms = options.connect_timeout_ms = self->ctl->timeout_ms;
     options.session = false;
-    self->attempt.code = dtctl_open (&self->ctl->secret, &self->client, &options,
-                                     self->attempt.message, sizeof self->attempt.message);
+    self->attempt.code =
+        dtctl_open (&self->ctl->secret, &self->client, &options, options.timeout_ms,
+                    self->attempt.message, sizeof self->attempt.message);
     // The code is DT_TIMEOUT if one node has refused the key and another one is down.
     if (self->attempt.code == DT_TIMEOUT && dt_client_open_reason () == DT_REASON_KEY_REFUSED) {
         self->attempt.code = DT_DENIED;

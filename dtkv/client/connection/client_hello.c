@@ -44,6 +44,7 @@ void client_hello_send (client_loop_t *self, uint32_t number)
     }
     client_nearest_asked (link);
     link->state = LINK_HELLO;
+    link->sign_ms = self->now_ms;
     self->check = true;
     link->due_ms = self->now_ms + CLIENT_HELLO_TIMEOUT_MS;
 }
@@ -111,6 +112,9 @@ void client_hello_answered (client_loop_t *self, uint32_t number, const dt_resul
     }
     self->cluster_id = is_given ? hello.cluster_id : self->cluster_id;
     link->state = LINK_READY;
+    link->sign_ms = 0;
+    link->ready_ms = self->now_ms;
+    self->check = true;
     client_nearest_answered (link);
     self->links_changes++;
     link->due_ms = CLIENT_NEVER;

@@ -1,6 +1,8 @@
 // Connections to nodes: one wire each while it works, closed and made anew when it does not.
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +10,10 @@
 #include "dtkv/client/connection/client_loop.h"
 #include "dtkv/client/wire/client_files.h"
 
-enum { KEY_READ_EVERY_MS = 100 }; // at most, however many requests are denied
+enum {
+    KEY_READ_EVERY_MS = 100,  // at most, however many requests are denied
+    HANDSHAKE_MS_MAX = 30000, // however steadily its bytes arrive
+};
 
 // On a thread that looked a host up.
 static void s_found (void *loop)
@@ -120,6 +125,7 @@ static void s_back_off (client_loop_t *self, uint32_t number)
     bool worked = link->state == LINK_READY;
     client_link_close (self, number, 0);
     link->state = LINK_BACKOFF;
+    link->sign_ms = self->now_ms >= link->due_ms ? link->sign_ms : 0; // Silence is not a refusal.
     uint32_t shift = link->failures < 6 ? link->failures : 6;
     uint64_t wait_ms = (uint64_t) CLIENT_BACKOFF_MS_MIN << shift;
     wait_ms = wait_ms < CLIENT_BACKOFF_MS_MAX ? wait_ms : CLIENT_BACKOFF_MS_MAX;
@@ -246,6 +252,7 @@ void client_link_start (client_loop_t *self, uint32_t number)
     resolver_round (self->resolver, now_ns);
     link->state = LINK_RESOLVING;
     link->begun_ms = self->now_ms;
+    link->sign_ms = link->failures == 0 ? self->now_ms : link->sign_ms;
     link->cluster_key = 0;
     link->due_ms = CLIENT_NEVER;
     self->check = true;
@@ -443,9 +450,33 @@ static bool s_all_failed (const client_loop_t *self)
     return failed;
 }
 
+int64_t client_link_heard_ms (const client_loop_t *self, uint32_t number)
+{
+    const client_wire_t *wire = self->links[number].wire;
+    struct tcp_info info;
+    socklen_t bytes = sizeof info;
+    const bool is_known = wire &&
+                          getsockopt (wire->socket, IPPROTO_TCP, TCP_INFO, &info, &bytes) == 0 &&
+                          info.tcpi_state == TCP_ESTABLISHED;
+    return is_known ? self->now_ms - info.tcpi_last_data_recv : 0;
+}
+
+// An encrypted connection takes five round trips, so its time limit restarts with each of them.
+static void s_note_signs (client_loop_t *self, uint32_t number)
+{
+    client_link_t *link = &self->links[number];
+    const int64_t heard_ms = client_link_heard_ms (self, number);
+    const int64_t after_ms = heard_ms - link->begun_ms;
+    // The kernel also counts the moment of connecting, which a frozen node gets too.
+    if (after_ms >= CLIENT_PATIENCE_MS && after_ms < HANDSHAKE_MS_MAX) {
+        link->sign_ms = heard_ms;
+        link->due_ms = heard_ms + CLIENT_HELLO_TIMEOUT_MS;
+    }
+}
+
 int64_t client_link_check_due (client_loop_t *self)
 {
-    int64_t next_ms = CLIENT_NEVER;
+    int64_t next_ms = CLIENT_NEVER, sign_ms = 0;
     resolver_round (self->resolver, self->now_ms * 1000000);
     for (uint32_t i = 0; i < self->link_count; i++) {
         s_follow (self, i);
@@ -456,6 +487,10 @@ int64_t client_link_check_due (client_loop_t *self)
     }
     for (uint32_t i = 0; i < self->link_count; i++) {
         client_link_t *link = &self->links[i];
+        if (s_is_late (self, link)) {
+            s_note_signs (self, i);
+        }
+        sign_ms = link->sign_ms > sign_ms ? link->sign_ms : sign_ms;
         if (s_is_being_made (link) && self->now_ms >= link->due_ms) {
             client_link_fail (self, i, DT_TIMEOUT, "no answer");
         }
@@ -467,11 +502,13 @@ int64_t client_link_check_due (client_loop_t *self)
         if (link->state != LINK_IDLE && link->due_ms < next_ms) {
             next_ms = link->due_ms;
         }
-        int64_t late_ms = link->begun_ms + CLIENT_PATIENCE_MS;
-        if (s_is_being_made (link) && !s_is_late (self, link) && late_ms < next_ms) {
-            next_ms = late_ms;
+        const int64_t look_ms =
+            (s_is_late (self, link) ? self->now_ms : link->begun_ms) + CLIENT_PATIENCE_MS;
+        if (s_is_being_made (link) && look_ms < next_ms) {
+            next_ms = look_ms;
         }
     }
+    atomic_store (&self->sign_ms, sign_ms);
     return next_ms;
 }
 

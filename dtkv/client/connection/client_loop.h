@@ -51,7 +51,7 @@ enum {
     CLIENT_ADDRESS_BYTES_MAX = RESOLVER_GIVEN_BYTES,
     CLIENT_GROUPS_MAX = 65536,
     CLIENT_LOOP_CLIENTS_MAX = 2047, // the next client starts another loop
-    CLIENT_HELLO_TIMEOUT_MS = 3000, // from connect to the reply to hello
+    CLIENT_HELLO_TIMEOUT_MS = 3000, // of silence, from connect to the reply to hello
     CLIENT_PATIENCE_MS = 300,       // wait for one node, before the next is tried in parallel
     CLIENT_OTHERS_MS = 2000,        // after one node refused the client, the others get this long,
     CLIENT_OTHERS_FAILURES = 3,     // or this many attempts
@@ -160,6 +160,8 @@ typedef struct {
     int64_t asked_ns;      // when the request that measures the round trip was sent; 0: none
     int64_t round_trip_ns; // the round-trip time
     int64_t begun_ms;      // when the link began to connect
+    int64_t sign_ms;       // while it connects: its last sign of life; 0: it has been turned away
+    int64_t ready_ms;      // when it last became READY
     int64_t due_ms;        // end of CONNECTING, HELLO or BACKOFF; else CLIENT_NEVER
     char limit[128];       // the message with which the node last refused it for a limit
     int limit_reason;      // the reason that came with that message
@@ -209,6 +211,7 @@ struct client_loop {
     _Atomic (bool) has_new_keys;     // `secret` differs from config.secret: no new client may join
     _Atomic (bool) stop;
     _Atomic (int32_t) refusals_left; // so many calls must not borrow the loop
+    _Atomic (int64_t) sign_ms;       // the latest sign_ms of the links
     pthread_mutex_t owner;           // held by the I/O thread unless it sleeps, or by a borrower
 
     // Owned by the I/O thread, from here on.
@@ -365,6 +368,9 @@ bool client_link_wait (client_loop_t *self, uint32_t link, int64_t deadline_ms);
 
 // Send a frame that belongs to no slot, over a connected link. False: it was not sent.
 bool client_link_say (client_loop_t *self, uint32_t link, const dt_buffer_t *frame);
+
+// When a byte last arrived over a link, even of an incomplete message. 0: that is not known.
+int64_t client_link_heard_ms (const client_loop_t *self, uint32_t link);
 
 // Handle the timeouts of links. Returns the time of the next one.
 int64_t client_link_check_due (client_loop_t *self);

@@ -3,7 +3,8 @@
 //     IDLE --take--> WAITING --take_read--> HOLDING --given to the worker--> IDLE
 //
 // A take that gets jobs at once skips WAITING, and one whose wait runs out returns to IDLE. While no
-// job is wanted, WAITING and HOLDING become ENDING, from where take_end leads to IDLE.
+// job is wanted, WAITING and HOLDING become ENDING, from where take_end leads to IDLE. A read may be late
+// because its jobs are large. Then take_extend replaces it, which finds that out and keeps the jobs.
 //
 // Only the search's thread sends requests. Callbacks record the replies, and wake it.
 
@@ -36,6 +37,7 @@ typedef struct {
     uint64_t round;          // The search in which it was sent.
     int64_t late_ms;         // When to report that a take is being repeated past its timeout.
     client_direct_t outcome; // Jobs lose an attempt if nobody learns that they were taken.
+    bool extends;            // It replaces a read.
 } s_request_t;
 
 typedef struct {
@@ -122,6 +124,18 @@ static int s_read (s_partition_t *part, const dt_result_t *result)
     return DT_SUCCESS;
 }
 
+static int s_extended (s_partition_t *part, const dt_result_t *result)
+{
+    if (result->code == DT_SUCCESS) {
+        part->state = S_HOLDING;
+        part->empty_until_ms = 0;
+        part->hold.since_ms = part->asked_ms;
+    }
+    return result->code == DT_NOT_HELD          ? DT_SUCCESS
+           : result->code == DT_OUTCOME_UNKNOWN ? DT_TIMEOUT
+                                                : result->code;
+}
+
 static int s_ended (client_job_search_t *self, s_partition_t *part, const dt_result_t *result)
 {
     const int code = client_code_is_gone (result->code) ? DT_SUCCESS : result->code;
@@ -139,9 +153,12 @@ static void s_record (client_job_search_t *self, const s_request_t *request, dt_
     s_partition_t *part = &self->partitions[request->partition];
     dt_assert (part->state != S_HOLDING);
     (void) client_outage_as_timeout (result.code, &result);
-    result.code = part->state == S_IDLE ? s_taken (part, &result, request->round == self->round)
-                  : part->state == S_WAITING ? s_read (part, &result)
-                                             : s_ended (self, part, &result);
+    if (part->state == S_WAITING) {
+        result.code = request->extends ? s_extended (part, &result) : s_read (part, &result);
+    } else {
+        result.code = part->state == S_IDLE ? s_taken (part, &result, request->round == self->round)
+                                            : s_ended (self, part, &result);
+    }
     part->request = NULL;
     part->retry_ms = result.code ? client_now_ms () + RETRY_MS : 0;
     dt_result_free (&part->failure);
@@ -180,6 +197,11 @@ static int s_submit (const client_search_config_t *config, const s_partition_t *
         return dt_client_take_async (config->client, &queue, &take, config->options,
                                      client_outcome_done, &request->outcome);
     }
+    if (request->extends) {
+        return dt_client_take_extend_async (config->client, &queue, part->hold.token,
+                                            part->hold.lease_ms, config->options, s_answered,
+                                            request);
+    }
     if (part->state == S_WAITING) {
         const dt_take_read_t read = {part->hold.token, 0, client_take_read_wait_ms (part->wait_ms)};
         return dt_client_take_read_async (config->client, &queue, &read, config->options,
@@ -196,13 +218,15 @@ static void s_send (client_job_search_t *self, uint32_t partition, uint64_t loss
     s_request_t *request = dt_malloc (sizeof *request);
     const uint32_t own_ms = self->config.options->timeout_ms;
     const uint32_t timeout_ms = own_ms ? own_ms : self->config.client->options.timeout_ms;
+    const bool extends = part->request != NULL;
     part->request = request;
     part->asked_ms = client_now_ms ();
     *request = (s_request_t){self,
                              partition,
                              self->round,
                              part->asked_ms + timeout_ms + RETRY_MS,
-                             {s_answered, request, NULL, true}};
+                             {s_answered, request, NULL, true},
+                             extends};
     if (part->state == S_IDLE) {
         part->wait_ms = client_take_wait_ms (self->config.how, part->wait_ms);
         part->hold.losses = losses;
@@ -238,6 +262,9 @@ static int64_t s_priority_ms (const client_job_search_t *self, uint32_t partitio
 static int64_t s_due_ms (const client_job_search_t *self, uint32_t partition)
 {
     const s_partition_t *part = &self->partitions[partition];
+    if (part->request && part->state == S_WAITING && !part->request->extends) {
+        return part->asked_ms + READ_WAIT_MS + part->hold.lease_ms / 3;
+    }
     if (part->request || part->state == S_HOLDING || (part->state == S_IDLE && !self->is_wanted)) {
         return CLIENT_NEVER;
     }

@@ -33,6 +33,9 @@ typedef struct {
     size_t first;  // This and the next two are as in the diagram above.
     size_t next;
     size_t count;
+    int64_t reading_ms; // Since when its next page is due; 0: it has not been asked for.
+    int64_t extend_ms;  // When to extend the lease, if that page has not come by then.
+    bool is_given_back; // The page has taken too long.
 } client_worker_take_t;
 
 // What the application has been told about one partition.
@@ -68,6 +71,7 @@ struct dt_worker {
     bool takes_ahead;
 
     client_worker_take_t take;
+    int64_t arrival_ms;  // How long a page may take after one was given back; 0: a lease.
     uint32_t wait_ms;    // Of the last take. 0 if a job has come since.
     dt_result_t *reply;  // To the last request of dt_worker_next.
     dt_result_t *page;   // The jobs point into it,

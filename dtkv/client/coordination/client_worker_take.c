@@ -1,5 +1,7 @@
 // Gets a take for a worker, and reads its jobs.
 
+#include <inttypes.h>
+
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_work.h"
 #include "dtkv/client/coordination/client_worker_private.h"
@@ -182,17 +184,73 @@ static int s_keep_page (dt_worker_t *self, dt_topic_page_t *page, uint64_t attem
     return page->messages.malformed ? DT_MALFORMED : DT_SUCCESS;
 }
 
-int client_worker_read (dt_worker_t *self)
+// Keep the jobs while their page crosses the link, but offer them to other workers after a lease.
+static void s_mind_arrival (dt_worker_t *self)
+{
+    client_worker_take_t *take = &self->take;
+    const uint32_t lease_ms = take->hold.lease_ms;
+    const int64_t end_ms = take->reading_ms + (self->arrival_ms ? self->arrival_ms : lease_ms);
+    const int64_t now_ms = client_now_ms ();
+    if (take->is_given_back || atomic_load (&self->is_stopped) ||
+        (now_ms < take->extend_ms && now_ms < end_ms)) {
+        return;
+    }
+    take->extend_ms = now_ms + lease_ms / 3;
+    if (dt_client_take_extend (self->client, &self->queue, take->hold.token, lease_ms,
+                               &self->options, NULL) != DT_SUCCESS) {
+        take->reading_ms = client_now_ms (); // It has no jobs, or the group is down.
+    } else if (now_ms >= end_ms) {
+        take->is_given_back = true;
+        client_worker_notify (self, DT_NOTICE_RETRYING, DT_TIMEOUT,
+                              "a job has not arrived within its lease of %" PRIu32
+                              " ms, and is offered to other workers; on this link, use a longer "
+                              "lease (dtctl work --lease) or a smaller batch",
+                              lease_ms);
+        (void) dt_client_take_end (self->client, &self->queue, take->hold.token, &self->options,
+                                   NULL);
+    }
+}
+
+// A page cannot be called back, so it is waited for even if its jobs have been given back.
+static int s_ask_for_page (dt_worker_t *self)
 {
     client_worker_take_t *take = &self->take;
     const dt_take_read_t read = {take->hold.token, take->offset,
                                  client_take_read_wait_ms (self->wait_ms)};
+    const struct timespec step = {.tv_nsec = CLIENT_WORKER_RETRY_MS * 1000000L};
+    if (take->reading_ms == 0) {
+        take->reading_ms = client_now_ms () + (take->is_waiting ? read.wait_ms : 0);
+        take->extend_ms = take->reading_ms + take->hold.lease_ms / 3;
+    }
+    client_waiter_t reading = {.result_p = &self->reply};
+    client_direct_t direct = {.callback = client_waiter_done, .user = &reading};
+    int code = dt_client_take_read_async (self->client, &self->queue, &read, &self->options,
+                                          client_direct_done, &direct);
+    while (code == 0 && !client_word_wait_once (&reading.done, &step)) {
+        s_mind_arrival (self);
+    }
+    code = client_waiter_wait (&reading, code);
+    const int64_t took_ms = client_now_ms () - take->reading_ms;
+    if (take->is_given_back) {
+        self->arrival_ms = 2 * took_ms; // If no other worker takes the jobs, they will arrive.
+    } else if (code == DT_SUCCESS) {
+        self->arrival_ms = took_ms > take->hold.lease_ms ? 0 : self->arrival_ms;
+        take->reading_ms = 0;
+    }
+    return code;
+}
+
+int client_worker_read (dt_worker_t *self)
+{
+    client_worker_take_t *take = &self->take;
     const int64_t asked_ms = client_now_ms ();
     self->reply = take->page;
     take->page = NULL;
-    const int code = self->reply ? DT_SUCCESS
-                                 : dt_client_take_read (self->client, &self->queue, &read,
-                                                        &self->options, &self->reply);
+    const int code = self->reply ? DT_SUCCESS : s_ask_for_page (self);
+    if (take->is_given_back) {
+        client_worker_forget_take (self);
+        return DT_SUCCESS;
+    }
     if (code == DT_NOT_HELD) {
         take->has_more = take->is_waiting = false;
         return DT_SUCCESS;

@@ -24,6 +24,8 @@ typedef struct {
     bool cluster_keys_only; // take only the cluster keys from `file`, and keep the pair in `text`
     bool polled;            // as dt_client_open_polled
     client_open_threads_t *threads; // borrowed; NULL: the client starts its own
+    bool is_plain;                  // there is no key, and connections are not encrypted
+    uint32_t patience_ms;           // as client_open_set_patience, also for the opening itself
 } client_open_key_t;
 
 // As dt_client_open_with_key, but the client follows key->file as if it had been opened with it.
@@ -37,6 +39,11 @@ void client_open_let_others_wait (dt_client_t *self);
 // While this is on, a write does not time out until the writes before it have made no progress for the
 // client's timeout. It is for programs whose users do not choose how many writes are in flight.
 void client_open_wait_in_line (dt_client_t *self, bool is_on);
+
+// A program gives some requests a brief timeout, so that a node or group that is down does not hold up the
+// others. This lets such requests, except writes, last up to `patience_ms` longer where the cause is distance: while
+// a connection is being made or data arrives, and for a few round trips. A silent node gets a fifth of it.
+void client_open_set_patience (dt_client_t *self, uint32_t patience_ms);
 
 // Make the requests in flight time out now, except for writes that a node may be carrying out. Only for a
 // polled client, on the thread that runs it. No callback runs before this returns.

@@ -18,6 +18,7 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
+#include "dtkv/client/request/client_silence.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/request/client_word.h"
 #include "transport/security/curve_zmq.h"
@@ -199,12 +200,17 @@ int dt_client_open_reason (void)
 static int s_wait_ready (dt_client_t *self, char *error, size_t error_bytes)
 {
     int64_t deadline_ms = client_now_ms () + self->options.connect_timeout_ms;
+    const int64_t last_ms = client_now_ms () + self->patience_ms;
     int code = DT_SUCCESS;
     pthread_mutex_lock (&self->lock);
     while (!self->hello_seen || (self->options.session && !atomic_load (&self->session.id))) {
         if (s_is_final (self)) {
             code = self->open_code;
             break;
+        }
+        if (client_now_ms () >= deadline_ms) {
+            const int64_t connecting_ms = client_silence_connecting_ms (self);
+            deadline_ms = connecting_ms < last_ms ? connecting_ms : last_ms;
         }
         if (client_now_ms () >= deadline_ms) {
             code = DT_TIMEOUT;
@@ -238,6 +244,7 @@ typedef struct {
     client_secret_t secret;
     client_key_file_t file;
     void *zmq_context; // borrowed; NULL: none is given
+    uint32_t patience_ms;
 } s_keys_t;
 
 // keys NULL: connections are plain.
@@ -264,6 +271,7 @@ static int s_open (dt_client_t **client_p, const dt_client_options_t *options, c
         config.zmq_context = keys->zmq_context;
     }
     dt_client_t *self = s_new (options);
+    self->patience_ms = keys ? keys->patience_ms : 0;
     self->options.nonblocking = options->nonblocking || polled; // who waits makes no room
     wrong = client_loops_join (&self->loop, &self->task, &config, &client_loop_hooks);
     curve_wipe (&config, sizeof config);
@@ -329,7 +337,8 @@ static int s_open_with (dt_client_t **client_p, const dt_client_options_t *optio
                          error, error_bytes);
     } else {
         own.endpoints = !own.endpoints && *key.endpoints ? key.endpoints : own.endpoints;
-        s_keys_t keys = {.zmq_context = follows ? follows->threads : NULL};
+        s_keys_t keys = {.zmq_context = follows ? follows->threads : NULL,
+                         .patience_ms = follows ? follows->patience_ms : 0};
         s_take_keys (&keys, &key, given, follows);
         code = s_open (client_p, &own, &keys, polled, error, error_bytes);
         curve_wipe (&keys.secret, sizeof keys.secret);
@@ -355,6 +364,10 @@ int dt_client_open_with_key (dt_client_t **client_p, const dt_client_options_t *
 int client_open_following (dt_client_t **client_p, const dt_client_options_t *options,
                            const client_open_key_t *key, char *error, size_t error_bytes)
 {
+    if (key->is_plain) {
+        const s_keys_t none = {.patience_ms = key->patience_ms};
+        return s_open (client_p, options, &none, key->polled, error, error_bytes);
+    }
     const dt_client_key_t given = {.text = key->text};
     return s_open_with (client_p, options, &given, key, key->polled, error, error_bytes);
 }
@@ -467,6 +480,11 @@ void dt_client_read_at (dt_client_t *self, uint32_t node)
 void client_open_let_others_wait (dt_client_t *self)
 {
     self->others_may_wait = true;
+}
+
+void client_open_set_patience (dt_client_t *self, uint32_t patience_ms)
+{
+    atomic_store (&self->patience_ms, patience_ms);
 }
 
 void client_open_wait_in_line (dt_client_t *self, bool is_on)

@@ -22,6 +22,7 @@
 #include "transport/protocol/protocol_operation.h"
 
 #define NO_ANSWER "no answer within the time limit"
+#define SLOW_LINK "replies were still arriving over a slow link; give a longer timeout"
 
 enum {
     EXPLANATION_BYTES = 1024,
@@ -179,7 +180,7 @@ bool client_retry (dt_client_t *self, uint32_t number, int64_t delay_ms)
     // would turn that into an unknown outcome, so it is left time for its answer.
     const bool is_certain = (slot->flags & SLOT_WRITE) && !(slot->flags & SLOT_MAYBE);
     const int64_t answer_ms = !is_certain ? 0 : delay_ms < ANSWER_MS ? delay_ms : ANSWER_MS;
-    if (self->loop->now_ms + delay_ms + answer_ms >= slot->deadline_ms) {
+    if (self->loop->now_ms + delay_ms + answer_ms >= client_silence_deadline_ms (self, slot)) {
         return false;
     }
     if (slot->attempts < CLIENT_ATTEMPTS_MAX) {
@@ -238,7 +239,8 @@ void client_resend (dt_client_t *self, uint32_t number)
     }
     slot->generation = client_next_generation (slot->generation);
     msgpack_put_fix_uint64 (place + 1, client_slot_id (self, number));
-    int64_t left_ms = slot->deadline_ms - self->loop->now_ms;
+    const int64_t deadline_ms = client_silence_deadline_ms (self, slot);
+    int64_t left_ms = deadline_ms - self->loop->now_ms;
     msgpack_put_fix_uint32 (place + slot->timeout_offset, left_ms > 1 ? (uint32_t) left_ms : 1);
     slot->offset = (uint32_t) (place - lane->open->data);
     slot->flags &= (uint8_t) ~SLOT_WAITING;
@@ -247,7 +249,7 @@ void client_resend (dt_client_t *self, uint32_t number)
     client_frame_release (from);
     client_side_mark (&self->own, lane);
     self->counters.retries++;
-    int64_t due_ms = slot->deadline_ms;
+    int64_t due_ms = deadline_ms;
     const int64_t patience_ms = client_silence_first_ms (self, slot->operation);
     if ((slot->flags & SLOT_SAFE) && self->loop->now_ms + patience_ms < due_ms) {
         due_ms = self->loop->now_ms + patience_ms;
@@ -520,6 +522,9 @@ static void s_expire (dt_client_t *self, uint32_t number)
         s_explain_late (self, slot, &result, text);
     }
     s_explain (self, slot, &result, text);
+    if (under_way && client_silence_is_receiving (self, s_frame (slot)->link)) {
+        result.message = dt_text (SLOW_LINK);
+    }
     self->counters.timeouts++;
     client_complete (self, number, &result);
 }
@@ -535,7 +540,8 @@ static void s_end_silence (dt_client_t *self, uint32_t number)
     if (due_ms == 0) {
         client_lost (self, number);
     } else {
-        s_set_due (self, number, due_ms < slot->deadline_ms ? due_ms : slot->deadline_ms);
+        const int64_t deadline_ms = client_silence_deadline_ms (self, slot);
+        s_set_due (self, number, due_ms < deadline_ms ? due_ms : deadline_ms);
     }
 }
 
@@ -562,8 +568,12 @@ static void s_check_slot (dt_client_t *self, uint32_t number, int64_t due_ms)
     } else if (is_awaited && is_overdue) {
         client_link_leave (self, &frame->key, frame->link);
         client_lost (self, number);
-    } else if (now_ms >= slot->deadline_ms) {
-        s_expire (self, number);
+    } else if (now_ms >= client_silence_deadline_ms (self, slot)) {
+        if (client_silence_is_in_overtime (self, slot, frame)) {
+            s_set_due (self, number, now_ms + ANSWER_MS);
+        } else {
+            s_expire (self, number);
+        }
     } else if (slot->flags & SLOT_WAITING) {
         if (client_pacer_due (self, number)) {
             client_resend (self, number);

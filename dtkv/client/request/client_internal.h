@@ -71,7 +71,8 @@ typedef struct {
         struct {              // in flight; none of them wraps around
             uint16_t hops;    // how often it was sent on to another group
             uint8_t freezes;  // how often the present group's store has answered BUSY
-            uint8_t silences : 7; // how often its patience has doubled
+            uint8_t silences : 6; // how often its patience has doubled
+            bool is_brief : 1;    // see client_open_set_patience
             bool is_diverted : 1; // as in client_key_t
         };
     };
@@ -226,6 +227,7 @@ struct dt_client {
     // Without the lock, which a thread in a batch may hold.
     _Atomic (bool) locks_poked; // something was asked of the locks
     _Atomic (bool) waits_in_line; // see client_open_wait_in_line
+    _Atomic (uint32_t) patience_ms; // see client_open_set_patience
     _Atomic (uint32_t) *closed; // of who closes it: set when the loop has let go of it
 
     // Read by submitters, written by the I/O thread.

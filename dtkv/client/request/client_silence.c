@@ -1,8 +1,5 @@
 #include "dtkv/client/request/client_silence.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-
 #include "dtkv/client/request/client_doubt.h"
 #include "dtkv/client/request/client_route.h"
 #include "transport/protocol/protocol_request.h"
@@ -11,6 +8,8 @@ enum {
     BYTES_PER_S_MIN = 16 * 1024, // No link or disk is assumed to be slower.
     LEADER_FACTOR = 2,           // A leader that answers pings gets so many times the patience.
     SILENCES_MAX = 20,           // By then even the shortest attempt outlasts the longest timeout.
+    SILENT_SHARE = 5,            // A brief wait gives a silent node this part of the patience.
+    BRIEF_ROUND_TRIPS = 4,       // It is longer by so many, which allows for redirects.
 };
 
 static int64_t s_later (int64_t a_ms, int64_t b_ms)
@@ -74,16 +73,6 @@ static int64_t s_load_ms (const client_loop_t *loop, uint32_t link)
     return bytes / BYTES_PER_S_MIN * 1000;
 }
 
-// Only the kernel knows of a message that has partly arrived.
-static void s_note_arrivals (client_link_t *link, int64_t now_ms)
-{
-    struct tcp_info info;
-    socklen_t bytes = sizeof info;
-    if (getsockopt (link->wire->socket, IPPROTO_TCP, TCP_INFO, &info, &bytes) == 0) {
-        link->silence.heard_ms = now_ms - info.tcpi_last_data_recv;
-    }
-}
-
 static void s_ping (client_loop_t *loop, uint32_t link)
 {
     dt_buffer_t frame = {0};
@@ -116,12 +105,64 @@ bool client_silence_is_backed_up (dt_client_t *self, uint32_t link)
         silence->checked_ms = now_ms;
         silence->pinged_ms = silence->pinged_ms ? silence->pinged_ms : now_ms;
         silence->load_ms = s_load_ms (self->loop, link);
-        s_note_arrivals (&self->loop->links[link], now_ms);
+        silence->heard_ms = s_later (silence->heard_ms, client_link_heard_ms (self->loop, link));
         s_ping (self->loop, link);
     }
     const bool receives = now_ms - silence->heard_ms < self->options.attempt_timeout_ms;
     const bool sends = now_ms - s_later (silence->heard_ms, silence->pinged_ms) < silence->load_ms;
     return !s_is_clear (self, silence) && (receives || sends);
+}
+
+bool client_silence_is_receiving (const dt_client_t *self, uint32_t link)
+{
+    const int64_t pinged_ms = self->loop->links[link].silence.pinged_ms;
+    const int64_t heard_ms = client_link_heard_ms (self->loop, link);
+    return pinged_ms && heard_ms - pinged_ms >= client_silence_step_ms (self) &&
+           self->loop->now_ms - heard_ms < self->options.attempt_timeout_ms;
+}
+
+int64_t client_silence_connecting_ms (const dt_client_t *self)
+{
+    return atomic_load (&self->loop->sign_ms) +
+           s_later (self->options.attempt_timeout_ms, self->patience_ms / SILENT_SHARE);
+}
+
+int64_t client_silence_deadline_ms (const dt_client_t *self, const client_slot_t *slot)
+{
+    if (!slot->is_brief) {
+        return slot->deadline_ms;
+    }
+    int64_t end_ms = s_later (slot->deadline_ms, client_silence_connecting_ms (self));
+    for (uint32_t i = 0; i < self->loop->link_count; i++) {
+        const client_link_t *link = &self->loop->links[i];
+        if (link->state == LINK_READY) {
+            const int64_t trips_ms = BRIEF_ROUND_TRIPS * link->round_trip_ns / 1000000;
+            end_ms = s_later (end_ms, s_later (slot->deadline_ms, link->ready_ms) + trips_ms);
+        }
+    }
+    const int64_t last_ms = slot->deadline_ms + self->patience_ms;
+    return end_ms < last_ms ? end_ms : last_ms;
+}
+
+// Messages are asked for again and again, so a read that gave up would only fill the link with copies.
+bool client_silence_is_in_overtime (dt_client_t *self, const client_slot_t *slot,
+                                    const client_frame_t *frame)
+{
+    if (client_frame_state (frame) != FRAME_SENT || (slot->flags & SLOT_WAITING)) {
+        return false;
+    }
+    const int64_t now_ms = self->loop->now_ms;
+    if (slot->is_brief && now_ms < frame->sent_ms + self->patience_ms / SILENT_SHARE) {
+        return true;
+    }
+    const bool may_wait = slot->operation == PROTOCOL_TOPIC_READ ||
+                          slot->operation == PROTOCOL_TAKE_READ ||
+                          (slot->is_brief && now_ms < frame->sent_ms + self->patience_ms);
+    // The reply would have come before that to a ping which was sent after the deadline.
+    const client_silence_t *silence = &self->loop->links[frame->link].silence;
+    return may_wait && silence->clear_ms < slot->deadline_ms &&
+           client_silence_is_backed_up (self, frame->link) &&
+           silence->heard_ms > frame->sent_ms + client_silence_step_ms (self);
 }
 
 // Choose a second connection to the same node for a renewal. False: there is none yet.

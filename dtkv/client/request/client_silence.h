@@ -27,6 +27,28 @@ static inline int64_t client_silence_first_ms (const dt_client_t *self, uint8_t 
     return client_silence_step_ms (self) * (client_is_renewal (operation) ? 1 : 3);
 }
 
+// Whether a request is one that client_open_set_patience is about. 0 is the client's timeout.
+static inline bool client_silence_is_brief (const dt_client_t *self, uint32_t timeout_ms,
+                                            uint8_t flags)
+{
+    const uint32_t patience_ms = atomic_load_explicit (&self->patience_ms, memory_order_relaxed);
+    return !(flags & SLOT_WRITE) &&
+           (timeout_ms ? timeout_ms : self->options.timeout_ms) < patience_ms / 4 * 3;
+}
+
+// Until when a brief wait lasts for the sake of connections that are being made. Any thread may ask.
+int64_t client_silence_connecting_ms (const dt_client_t *self);
+
+// The time after which a request gets no further attempt.
+int64_t client_silence_deadline_ms (const dt_client_t *self, const client_slot_t *slot);
+
+// Whether the reply to a request that is past its deadline is still waited for.
+bool client_silence_is_in_overtime (dt_client_t *self, const client_slot_t *slot,
+                                    const client_frame_t *frame);
+
+// Whether a link is known to be receiving data that holds up the reply to a ping.
+bool client_silence_is_receiving (const dt_client_t *self, uint32_t link);
+
 // The group has carried out this request, which was sent in this frame.
 void client_silence_note_progress (dt_client_t *self, const client_slot_t *slot,
                                    const client_frame_t *frame);

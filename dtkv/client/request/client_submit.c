@@ -643,6 +643,7 @@ void client_request_end (client_request_t *self, const client_call_t *call, uint
     slot->strangers = 0;
     slot->hops = slot->freezes = slot->silences = 0;
     slot->is_diverted = false;
+    slot->is_brief = client_silence_is_brief (client, self->options->timeout_ms, self->flags);
     int64_t due_ms = s_first_due (self, call->operation);
     atomic_store_explicit (&client->due_ms[self->slot], due_ms, memory_order_relaxed);
     client_lane_commit (self->lane, slot->bytes);

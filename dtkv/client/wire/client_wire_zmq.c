@@ -22,8 +22,6 @@
      ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |                       \
      ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED | ZMQ_EVENT_CONNECTED)
 
-enum { CONNECT_MS = 3000 };
-
 typedef struct {
     client_wire_t base;
     int epoll;
@@ -202,8 +200,7 @@ static void s_configure (void *dealer, const client_wire_options_t *options)
     s_set (dealer, ZMQ_SNDHWM, 0); // bounded by the requests in flight
     s_set (dealer, ZMQ_RCVHWM, 1000);
     s_set (dealer, ZMQ_RECONNECT_IVL, -1);
-    s_set (dealer, ZMQ_CONNECT_TIMEOUT, CONNECT_MS);
-    s_set (dealer, ZMQ_HANDSHAKE_IVL, CONNECT_MS);
+    s_set (dealer, ZMQ_HANDSHAKE_IVL, 0); // the link has the time limit
     s_set (dealer, ZMQ_TCP_KEEPALIVE, 1);
     s_set (dealer, ZMQ_TCP_KEEPALIVE_IDLE, CLIENT_WIRE_IDLE_S);
     s_set (dealer, ZMQ_TCP_KEEPALIVE_INTVL, CLIENT_WIRE_PROBE_S);

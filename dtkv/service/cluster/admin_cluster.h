@@ -52,7 +52,7 @@ typedef struct {
 // Replace the contents of `self` by the present state of the cluster. This is the reconciler's view
 // if there is one, the principal may see it, and no node has groups that it does not list. Otherwise
 // it is the result of a survey, for which any permission is enough. A survey asks the nodes concurrently,
-// waits at most 2 seconds for a connection, and starts no new request after three times
+// waits briefly for a node that is down, and starts no new request after three times
 // `timeout_ms`. Fails only if no node lists its groups, with DT_DENIED or DT_TIMEOUT, and `self` is
 // then empty.
 //

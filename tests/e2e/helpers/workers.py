@@ -39,14 +39,15 @@ class Bench:
         check_equal(self.counts("acknowledged", "failures"), [count, 0], self.kind)
 
     @contextlib.contextmanager
-    def worker(self, *later: str, **options: float) -> Iterator[Any]:
-        tail = [self.node.endpoint, json.dumps(options), self.kind, *later]
+    def worker(self, *later: str, via: str = "", **options: float) -> Iterator[Any]:
+        endpoint = via or self.node.endpoint
+        tail = [endpoint, json.dumps(options), self.kind, *later]
         if self.kind == "dtctl":
             names = {"concurrency": "parallel", "timeout": "job-timeout", "grace": "grace"}
             names["patience"] = "timeout"
             flags = [f"--{names[name]}={value}" for name, value in options.items() if name != "ttl"]
             flags += [f"--then={topic}.q" for topic in later]
-            command = [self.node.workspace.program("dtctl"), "-e", self.node.endpoint, "work"]
+            command = [self.node.workspace.program("dtctl"), "-e", endpoint, "work"]
             command += [self.kind, "--consumer=q", *flags, "--", "sh", "-c", 'eval "$(cat)"']
         elif self.kind == "js":
             command = ["node", f"{lib.ROOT}/dtkv/client/js/test/live/worker.js", *tail]

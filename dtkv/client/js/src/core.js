@@ -28,6 +28,7 @@ const PROLONG_MIN_MS = 2000; // a timeout that restarts leaves a node time to an
 const TIMEOUT_MAX_MS = 600000;
 const SWITCHING =
   'the subtree is switching groups; a move ends by itself, but if a mount or unmount was interrupted, run it again';
+const ARRIVING = 'replies were still arriving over a slow link; give a longer timeout';
 const UNSERVED = [
   codes.NOT_LEADER,
   codes.NOT_READY,
@@ -162,15 +163,17 @@ export class Core {
     const first = !call.limit;
     call.due = this.alarms.now + timeout;
     call.limit = this.alarms.after(timeout, () => {
-      if (call.request.patient && call.link?.silence?.isBackedUp) {
+      if (call.request.patient && call.link?.silence?.mayHoldUp(call)) {
         this.#limit(call, timeout);
         return;
       }
       const limit = call.session?.pacer.holds(call) ? call.session.limit : undefined;
       const switching = call.refused?.code === codes.MOVED && call.hops > HOPS_AT_ONCE;
-      const error = switching
-        ? new DongtingError(codes.TIMEOUT, SWITCHING)
-        : this.timedOut(call.group, limit ?? call.refused);
+      const arriving = call.cutOffAt < Infinity && call.link?.silence?.isReceiving;
+      const error =
+        switching || arriving
+          ? new DongtingError(codes.TIMEOUT, switching ? SWITCHING : ARRIVING)
+          : this.timedOut(call.group, limit ?? call.refused);
       if (this.#isStranded(call)) this.places.forget(call.group);
       if (call.request.persists?.()) {
         if (first) this.warn?.(`still trying to settle or extend a job: ${error.message}`);
@@ -320,9 +323,9 @@ export class Core {
 
   /** A node is there: go on with what waits for one. */
   proceed() {
-    for (const call of this.#waiting) {
-      this.#waiting.delete(call);
-      this.#resume(call);
+    // If only a second connection is up, the calls come back here.
+    for (const call of [...this.#waiting]) {
+      if (this.#waiting.delete(call)) this.#resume(call);
     }
   }
 

@@ -12,9 +12,9 @@ import { checkDescriptors } from './descriptors.js';
  */
 
 /**
- * What becomes of a connection. Every type but `open` and `frame` means that it has ended.
+ * What becomes of a connection. Every type but `accepted`, `open` and `frame` means that it has ended.
  * `denied`: the node refused the client key. `mismatch`: the handshake failed for another reason.
- * @typedef {{ type: 'open' | 'unreachable' | 'denied' | 'mismatch' | 'lost' }
+ * @typedef {{ type: 'accepted' | 'open' | 'unreachable' | 'denied' | 'mismatch' | 'lost' }
  *   | { type: 'frame', frame: Uint8Array } | { type: 'error', message: string }} News
  */
 
@@ -31,7 +31,10 @@ if (isMainThread) loadZeromq(); // a broken installation shows at import
 function observe(socket, tell) {
   /** @type {'unreachable' | 'mismatch' | 'lost'} */
   let end = 'unreachable'; // what it means if the connection ends now
-  socket.events.on('connect', () => (end = 'mismatch'));
+  socket.events.on('connect', () => {
+    end = 'mismatch';
+    tell({ type: 'accepted' });
+  });
   socket.events.on('handshake', () => {
     end = 'lost';
     tell({ type: 'open' });

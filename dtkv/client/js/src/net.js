@@ -3,6 +3,7 @@
 import { isMainThread } from 'node:worker_threads';
 import { ownFile } from './bundle.js';
 import { dial as dialHere } from './dealer.js';
+import { askForGreeting } from './greeting.js';
 import { Host } from './host.js';
 import { KEY_REFUSED, UNKNOWN_HOST } from './reasons.js';
 import { dial as dialByRelay } from './relay.js';
@@ -16,7 +17,8 @@ import { replies } from './wire.js';
 
 /**
  * How a link is reached. `clusterKey` says which of the file's cluster keys is tried.
- * @typedef {{ host: Host, clusterKey: number }} Route
+ * `mechanism` is the last result of askForGreeting, which explains the next failures.
+ * @typedef {{ host: Host, clusterKey: number, mechanism?: string, isAsking?: boolean }} Route
  */
 
 /**
@@ -87,11 +89,14 @@ export class Sockets {
   }
 
   /** @param {Attempt} attempt @param {News} news */
-  #take({ link }, news) {
+  #take({ link, route }, news) {
     if (news.type === 'frame') {
       this.#reloaded = false;
       this.enter((core) => deliver(core, link, news.frame));
-    } else if (news.type === 'open') this.enter((core) => core.nodes.connected(link));
+    } else if (news.type === 'open') {
+      route.mechanism = undefined;
+      this.enter((core) => core.nodes.connected(link));
+    } else if (news.type === 'accepted') this.enter((core) => core.nodes.accepted(link));
     else if (news.type === 'error') this.#drop(link, news.message);
     else if (news.type === 'lost') this.#drop(link, 'the connection was lost');
     else if (news.type === 'unreachable') {
@@ -99,7 +104,10 @@ export class Sockets {
     } else {
       const unusable = this.keys?.reload();
       const denied = news.type === 'denied';
-      const why = denied ? "the node does not know this client's key" : mismatch(this.keys);
+      const why = denied
+        ? "the node does not know this client's key"
+        : mismatch(Boolean(this.keys), route.mechanism);
+      if (!denied) void askAgain(route);
       const more = unusable ? ` (reading the key file again failed: ${unusable})` : '';
       this.#drop(link, why + more, denied ? KEY_REFUSED : 0);
     }
@@ -148,11 +156,28 @@ export class Sockets {
   }
 }
 
-/** Why a handshake failed, if the node did not say. @param {KeySource | undefined} keys */
-function mismatch(keys) {
-  return keys
-    ? "the handshake failed: either the key file's cluster-key is not this node's cluster key, or the node does not encrypt connections"
-    : 'the node may want a key (pass keyFile), or this is not a Dongting node';
+/** @param {Route} route */
+async function askAgain(route) {
+  if (route.isAsking) return;
+  route.isAsking = true;
+  route.mechanism = await askForGreeting(route.host.endpoint ?? '');
+  route.isAsking = false;
+}
+
+/** Why a handshake failed, if the node did not say. @param {boolean} encrypts @param {string} [mechanism] */
+function mismatch(encrypts, mechanism) {
+  if (mechanism === '') {
+    return "no node greets at this address: the node behind a tunnel or load balancer may be down, or this is not a node's client endpoint";
+  }
+  if (!encrypts) {
+    return mechanism === 'CURVE'
+      ? 'the node encrypts connections, so it may want a key: pass keyFile'
+      : 'the handshake failed: the node may be down, or may want a key (pass keyFile)';
+  }
+  if (mechanism === 'NULL') return 'the node does not encrypt connections; leave the key out';
+  return mechanism === 'CURVE'
+    ? "the handshake failed: the key file's cluster-key is not this node's cluster key"
+    : 'the handshake failed: the node may be down, or the key may be wrong';
 }
 
 /** @param {Core} core @param {Link} link @param {Uint8Array} frame */

@@ -14,6 +14,7 @@ import { encode, exact, toText } from './wire.js';
 /** @import { Reply } from './wire.js' */
 
 const DIAL_MS = 3000; // for a connection to be made
+const HANDSHAKE_MS = 10000; // and then for its handshake, which takes four round trips
 const BLOCKED_MS = 10; // a look that is this late may follow a blocked event loop
 const SILENCE_MS = 1500; // a ping is answered at once, or the node is left
 const REDIRECT_MS = 3000; // a redirect explains a timeout for so long; a call that waits is redirected more often
@@ -95,10 +96,22 @@ export class Nodes {
 
   /** @param {Link} link */
   #dial(link) {
-    link.alarm = this.#core.alarms.after(DIAL_MS, () =>
+    this.#expect(link, DIAL_MS);
+    this.#core.net.open(link);
+  }
+
+  /** @param {Link} link @param {number} limit in ms */
+  #expect(link, limit) {
+    link.alarm = this.#core.alarms.after(limit, () =>
       this.disconnected(link, link.stalled, link.stalledReason),
     );
-    this.#core.net.open(link);
+  }
+
+  /** The handshake begins. @param {Link} link */
+  accepted(link) {
+    if (link.up) return;
+    this.#core.alarms.cancel(link.alarm);
+    this.#expect(link, HANDSHAKE_MS);
   }
 
   /** @param {Link} link */

@@ -149,7 +149,9 @@ export class Reader extends ClosingIterator {
     const timeout = this.#options.timeout + wait;
     const options = reading(this.#options);
     const request = { operation, body: encode(body), paths: [this.#path], timeout, options };
-    const reply = await this.#client.request(request, this.#closed.signal);
+    // A read that gave up would be repeated, and only fill the link with copies.
+    const patient = operation === protocol.TOPIC_READ;
+    const reply = await this.#client.request({ ...request, patient }, this.#closed.signal);
     if (reply.code !== codes.SUCCESS && reply.code !== codes.TRIMMED) {
       throw new DongtingError(reply.code, this.#details(reply), { reason: reply.reason });
     }

@@ -36,6 +36,18 @@ export class Silence {
     return this.#core.alarms.now - this.#pinged >= LOOK_MS;
   }
 
+  /** May the reply be crossing? A call that was just cut off elsewhere has had no time to show that. @param {Call} call */
+  mayHoldUp({ cutOffAt }) {
+    const { now } = this.#core.alarms;
+    return this.isBackedUp || (cutOffAt <= now && now - cutOffAt < 2 * LATE_MS);
+  }
+
+  /** The node answers on a second connection, so this one is busy with data, unless a proxy has swallowed it. */
+  get isReceiving() {
+    const { twin, patience } = this.#link;
+    return this.isBackedUp && Boolean(twin?.up && this.#core.alarms.now - twin.heard <= patience);
+  }
+
   ping() {
     this.#pinged = Math.min(this.#pinged, this.#core.alarms.now);
     const [link, done] = [this.#link, () => void (this.#pinged = Infinity)];

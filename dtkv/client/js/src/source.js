@@ -41,6 +41,7 @@ export class Source {
   #options;
   #working;
   #queueId = 0;
+  #patience = 0; // for a page, after one was given back; 0: a lease
   /** @type {Take | undefined} */ #take;
   /** @type {Take | undefined} */ #ahead; // its successor, if that was asked for early
 
@@ -107,7 +108,7 @@ export class Source {
     try {
       if (!take) await this.#ask(signal);
       else if (take.unstarted.length) confirmed = await unlessAborted(take.extend(), signal);
-      else await take.read(this.#options.drain ? DRAIN_MS : WAIT_MS, signal);
+      else await this.#read(take, signal);
       if (take?.unstarted.length) this.hadJobs = true;
       this.stalled = this.silent = false;
       this.waited = 0;
@@ -120,6 +121,21 @@ export class Source {
       await pause(RETRY_MS, signal);
     }
     return confirmed ? take : undefined;
+  }
+
+  /** @param {Take} take @param {AbortSignal} signal */
+  async #read(take, signal) {
+    const { client } = this.#place;
+    const began = Math.min(client.now, take.reading);
+    try {
+      const wait = this.#options.drain ? DRAIN_MS : WAIT_MS;
+      await take.read(wait, this.#patience || take.lease, signal);
+    } finally {
+      const took = client.now - began;
+      // If no other worker takes the jobs, they will arrive.
+      if (take.isGivenBack) this.#patience = 2 * took;
+      else if (take.unstarted.length && took > take.lease) this.#patience = 0;
+    }
   }
 
   /** @param {AbortSignal} signal */

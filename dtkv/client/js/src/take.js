@@ -33,6 +33,8 @@ const NOT_APPLIED = 'the transaction or request that should have settled the job
 const INTERRUPTED = 'its worker stops';
 const LOST = 'lost before the start, which can cost an attempt';
 const UNANSWERED = 'a request for jobs got no answer, so unstarted jobs may lose an attempt';
+const TOO_SLOW =
+  'and is offered to other workers; on this link, use a longer lease or a smaller batch';
 export const TIMED_OUT = 'the job timeout has passed';
 const READ_FROM = 0; // asks for the job's message in the reply to a take
 const SHORT_JOB = 0.01; // of the lease; after a longer job, an unnoticed outage could lose the next take
@@ -68,6 +70,8 @@ export class Take {
   #credit = 0; // so many ms of that do not count towards the job timeout
   #looked = 0; // when that was last measured
   restUntil = 0; // its worker starts no job before this time
+  reading = Infinity; // since when its next page is due
+  isGivenBack = false; // that page has taken too long
   /** @type {Job[]} */ unstarted = []; // read, but not handed to the application
   /** @type {Job[]} */ #started = [];
   #workerRuns;
@@ -83,6 +87,7 @@ export class Take {
   #releases = true; // false: take_end is needless, or would return a used attempt
   /** @type {Session | undefined} */ #session;
   /** @type {Alarm | undefined} */ #keeper; // set once it has been given jobs
+  /** @type {Alarm | undefined} */ #minder; // set while a page is being read
   /** @type {Alarm | undefined} */ #timer; // of the job timeout
   /** @type {Promise<void> | undefined} */ #failing;
   /** @type {Promise<void> | undefined} */ #ending;
@@ -125,14 +130,26 @@ export class Take {
     return this.#client.core.nodes.losses > this.#losses;
   }
 
-  /** Read the next page of jobs into `unstarted`. @param {number} wait in ms @param {AbortSignal} signal */
-  async read(wait, signal) {
+  /** In ms. */
+  get lease() {
+    return this.#lease;
+  }
+
+  /**
+   * Read the next page of jobs into `unstarted`, unless it takes longer than `patience`.
+   * @param {number} wait in ms @param {number} patience in ms @param {AbortSignal} signal
+   */
+  async read(wait, patience, signal) {
     const sent = this.#client.now;
+    this.reading = Math.min(this.reading, sent + (this.#keeper ? 0 : wait));
+    this.#mindArrival(this.reading, patience);
     try {
       const body = await this.#request(protocol.TAKE_READ, [this.token, this.#offset, wait], {
         wait,
         signal,
       });
+      if (this.isGivenBack) return;
+      this.reading = Infinity;
       if (this.#keeper || body[4].length) this.#accept(body);
       else this.#renewed = sent;
     } catch (/** @type {any} */ error) {
@@ -141,7 +158,33 @@ export class Take {
       this.#releases = Boolean(this.#keeper) && error.number === codes.NOT_HELD;
       void this.end();
       if (error.number === codes.CORRUPT) throw error;
+    } finally {
+      this.#client.core.alarms.cancel(this.#minder);
+      this.#minder = undefined;
     }
+  }
+
+  /**
+   * Keep the jobs while their page crosses the link, but offer them to other workers in the end.
+   * @param {number} since the last look @param {number} patience in ms
+   */
+  #mindArrival(since, patience) {
+    const end = this.reading + patience;
+    const due = Math.min(since + this.#lease / 3, end);
+    const minder = (this.#minder = this.#after(due - this.#client.now, async () => {
+      const isOver = () => this.#minder !== minder || this.#ending;
+      if (isOver()) return;
+      const extension = this.#request(protocol.TAKE_EXTEND, [this.token, this.#lease]);
+      const looked = this.#client.now;
+      const holds = await extension.then(Boolean, () => false);
+      if (isOver()) return;
+      if (!holds) this.reading = this.#client.now; // it has no jobs, or the group is down
+      if (!holds || due < end) return this.#mindArrival(looked, patience);
+      const text = `a job has not arrived within its lease of ${this.#lease} ms, ${TOO_SLOW}`;
+      warn(this.#client, this.path, text);
+      this.isGivenBack = true;
+      void this.end();
+    }));
   }
 
   /** Hand jobs to the application. From now on, they are never released for it. @param {number} count */
@@ -231,7 +274,7 @@ export class Take {
     const [body, timeout] = [encode([this.path, ...rest]), this.#options.timeout + wait];
     const write = operation !== protocol.TAKE_READ;
     const request = { operation, body, paths: [this.path], write, timeout, persists };
-    const reply = await this.#client.request(request, signal);
+    const reply = await this.#client.request({ ...request, patient: !write }, signal);
     if (reply.code) throw refusal(reply, this.path);
     return reply.body;
   }

@@ -60,6 +60,17 @@ class Network extends World {
   }
 }
 
+test('a call keeps waiting if a second connection is made before the first', () => {
+  const network = new Network(1);
+  const { nodes } = network.core;
+  const [link] = nodes.ups();
+  nodes.twinOf(link);
+  nodes.disconnected(link, 'lost');
+  const { outcome } = network.submit(READ);
+  network.run(3000);
+  assert.equal(outcome.code, 0);
+});
+
 for (const nodes of [1, 3]) {
   test(`a read leaves swallowed connections to ${nodes} nodes, each time`, () => {
     const network = new Network(nodes);

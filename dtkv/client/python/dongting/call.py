@@ -40,6 +40,8 @@ from .operations import (
     SESSION_KEEPALIVE,
     SESSION_OPEN,
     TAKE_EXTEND,
+    TAKE_READ,
+    TOPIC_READ,
     Reply,
     Request,
     is_referral,
@@ -66,8 +68,11 @@ SWITCHING = (
     "the subtree is switching groups; a move ends by itself, "
     "but if a mount or unmount was interrupted, run it again"
 )
+ARRIVING = "replies were still arriving over a slow link; give a longer timeout"
 SUCCEEDED = (SUCCESS, SUCCESS_OVERWRITE)
 RENEWALS = (LOCK_RENEW, TAKE_EXTEND)
+# These are repeated until they succeed, so one that gave up would only fill its link with copies.
+PAGES = (TOPIC_READ, TAKE_READ)
 UNSERVED = (NOT_LEADER, NOT_READY, STOPPING, TIMEOUT, OUTCOME_UNKNOWN, UNKNOWN_GROUP)
 # Like the codes from 64 on, these say nothing about an earlier attempt.
 OF_SESSION = (SESSION_UNKNOWN, SESSION_SEQ_STALE, SESSION_WINDOW_FULL)
@@ -269,6 +274,8 @@ class Call:
         """The reply is late. How much longer to wait before the next check; 0: the attempt counts as lost."""
         assert self.link
         now, silence = self.engine.kernel.now, self.link.silence
+        if now >= self.deadline and self.request.operation in PAGES:
+            return STEP_S if silence.is_arriving(self.sent, self.deadline) else 0.0
         last_sent, last_done = silence.progress.get((self.group, self.needs_leader), (0.0, 0.0))
         is_overtaken = last_sent > self.sent
         since = max(
@@ -407,6 +414,8 @@ class Call:
             if self.refusal:  # the deadline may have cut off a retry just after it was sent
                 late += f"; the last reply was: {self.refusal}"
             reply = Reply.own(CLOSED if self.engine.closed else TIMEOUT, late)
+            if self.link and self.link.state == READY and self.link.silence.is_receiving():
+                reply = reply.saying(ARRIVING)
         code = reply.code
         if code == MOVED:
             reply = reply.saying(SWITCHING)

@@ -2,7 +2,7 @@
 
 import os
 import stat
-from typing import Tuple
+from typing import Optional, Tuple
 
 import zmq
 
@@ -54,11 +54,12 @@ class KeyFile:
         return self.key != before
 
 
-def refusal(encrypts: bool, event: str, value: int) -> Tuple[str, bool]:
+def refusal(
+    encrypts: bool, event: str, value: int, mechanism: Optional[str] = None
+) -> Tuple[str, bool]:
     """Why a connection failed, and whether the failure is final.
 
-    A closed connection does not reveal its cause. The key may be wrong. If only one side encrypts, the slower side
-    sees nothing but the close. A node that is stopping, or a load balancer without nodes, looks the same.
+    A closed connection does not reveal its cause, so that is taken from the `mechanism` of the port's greeting.
     """
     if event == "auth" and value == 400:
         return (
@@ -66,21 +67,21 @@ def refusal(encrypts: bool, event: str, value: int) -> Tuple[str, bool]:
             if encrypts
             else "the node denies access to this user"
         ), True
-    if event == "mechanism":
+    if event == "mechanism" or (event, mechanism) == ("detail", "NULL" if encrypts else "CURVE"):
         return (
             "the node's connections are not encrypted; leave the key out when you connect"
             if encrypts
             else "the node's connections are encrypted; a key is needed"
-        ), True
-    if event == "detail" and encrypts:
+        ), event == "mechanism"
+    if event != "detail":
+        return "no connection", False
+    if mechanism == "":
         return (
-            "the key may be wrong: the key file's cluster-key does not match this node's, "
-            "or the node's connections are not encrypted",
-            False,
-        )
-    if event == "detail":
-        return (
-            "the other side closed the connection: a key is needed, or this is not a node's client endpoint",
-            False,
-        )
-    return "no connection", False
+            "no node greets at this address: the node behind a tunnel or load balancer may be down, "
+            "or this is not a node's client endpoint"
+        ), False
+    if mechanism == "CURVE":
+        return "the key may be wrong: the key file's cluster-key does not match this node's", False
+    if encrypts:
+        return "the connection was closed: the node may be down, or the key may be wrong", False
+    return "the connection was closed: the node may be down, or a key is needed", False

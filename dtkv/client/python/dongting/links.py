@@ -31,6 +31,7 @@ from .silence import BYTES_PER_S_MIN, STEP_S, Silence
 
 IDLE, OPENING, GREETING, READY = range(4)
 OPEN_S = 5.0  # for a connection, and again for its greeting
+HANDSHAKE_S = 30.0  # for a connection whose bytes keep arriving
 PATIENCE_S = 1.0  # for those of a leader, before others are asked whether it still leads
 LEARN_S = 60.0  # after that a node is asked again who belongs to the group
 LOOK_AGAIN_S = 0.05  # while no node is ready
@@ -292,8 +293,18 @@ class Links:
             self.network.open(link.address, link.attempt)
         return link.state != IDLE
 
-    def expect(self, address: str, seconds: float, waits_for: str = "", reason: int = 0) -> None:
-        """Set a new time limit for the connection that is being made. waits_for: the trouble to report meanwhile."""
+    def expect(
+        self,
+        address: str,
+        seconds: float,
+        waits_for: str = "",
+        reason: int = 0,
+        idle_s: Callable[[], float] = lambda: FOREVER,
+    ) -> None:
+        """Set a new time limit for the connection that is being made.
+
+        waits_for: the trouble to report meanwhile. idle_s: the time since a byte has arrived, which restarts the limit.
+        """
         link = self._links[address]
         link.limit = self.kernel.now + seconds
         if waits_for:
@@ -301,7 +312,11 @@ class Links:
         attempt, limit = link.attempt, link.limit
 
         def expire() -> None:
-            if (link.attempt, link.limit) == (attempt, limit) and link.state in (OPENING, GREETING):
+            if (link.attempt, link.limit) != (attempt, limit) or link.state in (IDLE, READY):
+                return
+            if idle_s() < seconds / 2 and self.kernel.now < link.began + HANDSHAKE_S:
+                self.expect(address, OPEN_S, idle_s=idle_s)
+            else:
                 self.closed_by(link, waits_for or "no answer", reason=reason)
 
         self.kernel.sleep(seconds).then(expire)

@@ -51,6 +51,14 @@ class Silence:
         sends = now - max(link.heard, min(self.pinged, now)) < self.load_s()
         return not self.is_clear() and (now < link.heard + SILENCE_S or sends)
 
+    def is_arriving(self, sent: float, deadline: float) -> bool:
+        """May the reply to a request still be crossing? It comes before that to a ping after its deadline."""
+        return self._clear < deadline and self.is_backed_up() and self._link.heard > sent + STEP_S
+
+    def is_receiving(self) -> bool:
+        """Is data known to arrive that holds up the reply to a ping?"""
+        return self._idle_s() < min(SILENCE_S, self._kernel.now - self.pinged - STEP_S)
+
     async def _ping(self, limit_s: float) -> None:
         sent = self._kernel.now
         if self._is_open() and await self._links.ask(self._link, PING, None, 0, limit_s):

@@ -11,7 +11,7 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set
 
 import zmq
 
-from . import resolver
+from . import greeting, resolver
 from .hosts import Host
 from .kernel import FOREVER
 from .key_text import Key
@@ -50,6 +50,8 @@ class Route:
         self.connecting = False  # no handshake with the host's current address has succeeded yet
         self.key: Optional[Key] = None  # the key with which the last connection was made
         self.cluster_key = 0  # which of the key file's cluster keys the node is expected to have
+        self.mechanism: Optional[str] = None  # as `greeting.ask` has last answered
+        self.is_asking = False  # it is being asked
 
     def idle_s(self) -> float:
         """The time since a byte has arrived. Only the kernel knows of a frame that is incomplete."""
@@ -140,7 +142,8 @@ class Sockets:
         route = self._routes[address]
         route.needs_address, route.connecting = False, True
         route.key = self._key_file.key if self._key_file else None
-        self.links.expect(address, route.host.patience())
+        route.fd = -1
+        self.links.expect(address, route.host.patience(), idle_s=route.idle_s)
         try:
             self._make_pair(address, target).dealer.connect(target)
         except zmq.ZMQError as error:  # too many open files, or no such address
@@ -277,13 +280,16 @@ class Sockets:
             return
         if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
             route.connecting = self._key_failed = False
+            route.mechanism = None
             route.host.worked()
             self.links.opened(address, route.idle_s)
             return
         kind = REASONS.get(
             event, "mechanism" if value == zmq.PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH else ""
         )
-        why, final = refusal(self._key_file is not None, kind, value)
+        if kind == "detail" and route.connecting:
+            self._ask_for_greeting(route)
+        why, final = refusal(self._key_file is not None, kind, value, route.mechanism)
         reason = KEY_REFUSED if final and kind == "auth" else 0
         # After CLOSED, no TCP connection came about.
         if self._key_file and route.connecting and event != zmq.EVENT_CLOSED:
@@ -292,6 +298,16 @@ class Sockets:
             final = final and route.key == self._key_file.key and not self._key_file.trouble
             why = f"{why} ({self._key_file.trouble})" if self._key_file.trouble else why
         self.links.lost(address, why, final, reason)
+
+    def _ask_for_greeting(self, route: Route) -> None:
+        """The answer explains the next failures."""
+
+        def answer(mechanism: Optional[str]) -> None:
+            route.mechanism, route.is_asking = mechanism, False
+
+        if not route.is_asking:
+            route.is_asking = True
+            greeting.ask(route.host.target() or "", answer)
 
     def _choose_next_key(self, route: Route, key_file: KeyFile, refused: bool) -> None:
         """A handshake failed. Every key is tried at the same IP address before the host's next address gets its turn."""

@@ -26,6 +26,10 @@ GIVEN_UP = "its partition was unavailable for a whole lease"
 NOT_APPLIED = "the transaction or request that should have settled the job was not applied"
 LOST = "lost before the start, which can cost an attempt"
 UNANSWERED = "a request for jobs got no answer, so unstarted jobs may lose an attempt"
+TOO_SLOW = (
+    "%r: a job has not arrived within its lease of %g s, and is offered to other workers; "
+    "on this link, use a longer lease or a smaller batch"
+)
 REST_S = 1.0  # a worker starts no job for so long after the store had no room
 NO_ROOM_DELAY_MS = 5000  # longer than the rest, so that a job that never fits lets others pass
 LOOK_S = 1.0  # a running job notices a lost connection after so long
@@ -72,6 +76,8 @@ class Take:
             [], bool
         ] = lambda: False  # its worker is told to end from outside
         self.options = options
+        self.reading: Optional[float] = None  # since when its next page is due
+        self.is_given_back = False  # that page has taken too long
         self._worker_runs = working
         self._worker_persists = persists
         # As a method, this would form a cycle with the call, and leave each take to the garbage collector.
@@ -139,11 +145,22 @@ class Take:
         failures = self.failures() if now >= self.timeout_at else []
         return [*failures, raw(do.TAKE_END, [self._path, self._token])]
 
-    async def read(self, wait: float) -> Reply:
-        """Add the next page of jobs to `unstarted`."""
+    async def read(self, wait: float, patience: float) -> Reply:
+        """Add the next page of jobs to `unstarted`, unless it takes longer than `patience`."""
         sent, body = self._kernel.now, [self._path, self._token, self._offset, round(wait * 1000)]
         options = self.options._replace(timeout=self.options.timeout + wait, wait=wait)
-        reply = await self._engine.ask(raw(do.TAKE_READ, body, reads=True), options)
+        if self.reading is None:
+            self.reading = sent + (0.0 if self.holding else wait)
+        answered: Promise[None] = Promise(self._kernel)
+        self._kernel.background(self._mind_arrival(answered, patience))
+        try:
+            reply = await self._engine.ask(raw(do.TAKE_READ, body, reads=True), options)
+        finally:
+            answered.resolve(None)
+        if self.is_given_back:
+            return Reply.own(NOT_HELD)
+        if reply.code == SUCCESS:
+            self.reading = None
         if reply.code == SUCCESS and (self.holding or reply.body[4]):
             self._accept(*reply.body[1:5])
         elif reply.code == SUCCESS:
@@ -153,6 +170,26 @@ class Take:
             self._releases = self.holding and reply.code == NOT_HELD
             self.end()
         return reply
+
+    async def _mind_arrival(self, answered: Promise[None], patience: float) -> None:
+        """Keep the jobs while their page crosses the link, but offer them to other workers in the end."""
+        kernel, looked = self._kernel, self.reading
+        while looked is not None and self.reading is not None:
+            end = self.reading + patience
+            await kernel.wait(answered, min(looked + self.lease / 3, end))
+            if answered.known or self.ending.known:
+                return
+            looked = kernel.now
+            reply = await self._engine.ask(self.extension(), self.options)
+            if answered.known:
+                return
+            if reply.code != SUCCESS:  # it has no jobs, or the group is down
+                self.reading = kernel.now
+            elif looked >= end:
+                log.warning(TOO_SLOW, to_text(self._path), self.lease)
+                self.is_given_back = True
+                self.end()
+                return
 
     def start(self, count: int) -> List[Delivery]:
         """Hand jobs to the application. From now on, they are never released for it."""

@@ -1,6 +1,6 @@
 // A worker for tests/e2e/test_workers.py: `node worker.js ENDPOINT OPTIONS TOPIC...`. A message is a shell command.
 // One that begins with "block " blocks the event loop, and any other one ignores its job's signal. "later " delays it.
-// One that ends with "no ack" leaves the acknowledgement to `run`.
+// One that ends with "no ack" leaves the acknowledgement to `run`. Any "#" at the end is padding.
 
 import { execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,8 +17,9 @@ const queues = process.argv.slice(4).map((topic) => /** @type {const} */ ([topic
 
 await store.workByPriority(queues, { jobTimeout: timeout && timeout * 1000 }).run(
   async (job) => {
-    const command = String(job.value).replace(/^later /, '');
-    if (command !== job.value) await setTimeout(300);
+    const message = String(job.value).replace(/#+$/, '');
+    const command = message.replace(/^later /, '');
+    if (command !== message) await setTimeout(300);
     if (command.startsWith('block ')) {
       execSync(command.slice('block '.length), { stdio: 'inherit' });
     } else {
