@@ -113,6 +113,11 @@ static void s_on_plan (const admin_members_t *members)
     const dt_node_ids_t observers = admin_change_observers (&members->plan);
     s_print_lists ("before", &config->voters, &config->observers);
     s_print_lists ("after", &members->plan.voters, &observers);
+    dt_buffer_t warning = {0};
+    if (members->work->is_dry_run && admin_members_warn (config, &members->plan.voters, &warning)) {
+        fprintf (stderr, "%s\n", (const char *) warning.data);
+    }
+    dt_buffer_deinit (&warning);
     if ((members->is_forced || members->work->is_dry_run) &&
         !admin_group_lives (config, &members->plan.voters)) {
         fprintf (stderr,

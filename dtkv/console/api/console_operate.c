@@ -26,21 +26,29 @@ static json_t *s_show_ids (const dt_node_ids_t *ids)
     return list;
 }
 
-static json_t *s_show_lists (uint32_t leader, const dt_node_ids_t *voters,
+// The members that a group with this configuration has, or would have.
+static json_t *s_show_lists (const dt_group_t *config, uint32_t leader, const dt_node_ids_t *voters,
                              const dt_node_ids_t *observers)
 {
-    return json_pack ("{s:o, s:o, s:o, s:I}", "leader",
+    return json_pack ("{s:o, s:o, s:o, s:I, s:i}", "leader",
                       leader ? json_integer (leader) : json_null (), "voters", s_show_ids (voters),
                       "observers", s_show_ids (observers), "tolerates",
-                      (json_int_t) admin_change_tolerates (voters));
+                      (json_int_t) admin_change_tolerates (voters), "spare",
+                      admin_members_spare (config, voters));
 }
 
-static void s_answer (console_call_t *call, bool done, json_t *before, json_t *after,
-                      const char *note)
+// The arguments after `config` describe the group after the change.
+static void s_answer (console_call_t *call, bool done, const dt_group_t *config, uint32_t leader,
+                      const dt_node_ids_t *voters, const dt_node_ids_t *observers, const char *note)
 {
+    dt_buffer_t warning = {0};
+    (void) admin_members_warn (config, voters, &warning);
+    json_t *before = s_show_lists (config, config->leader, &config->voters, &config->observers);
     console_answer_json (call, 200,
-                         json_pack ("{s:b, s:o, s:o, s:o}", "done", done, "before", before, "after",
-                                    after, "note", note ? json_string (note) : json_null ()));
+                         json_pack ("{s:b, s:o, s:o, s:s?, s:s?}", "done", done, "before", before,
+                                    "after", s_show_lists (config, leader, voters, observers),
+                                    "note", note, "warning", (const char *) warning.data));
+    dt_buffer_deinit (&warning);
 }
 
 // Read the body, in the one spelling that json_unpack takes.
@@ -78,12 +86,13 @@ static void s_lead (console_call_t *call, uint32_t group, uint32_t node, bool dr
     if (admin_work_config (&work, ADMIN_WORK_LEADER, config) == 0 &&
         (dry_run || admin_members_lead (&work, &leader) == 0)) {
         bool votes = node == 0 || admin_change_has (&config->voters, node);
-        s_answer (call, !dry_run,
-                  s_show_lists (config->leader, &config->voters, &config->observers),
-                  s_show_lists (leader, &config->voters, &config->observers),
+        const dt_node_ids_t alive = admin_group_alive (config);
+        s_answer (call, !dry_run, config, leader, &config->voters, &config->observers,
                   !votes        ? "the node is not a voter, so it cannot become the leader"
                   : leader == 0 ? "the group will choose a suitable voter as its leader"
-                                : NULL);
+                  : dry_run && !admin_change_has (&alive, leader)
+                      ? "the node does not answer, so it cannot become the leader"
+                      : NULL);
     }
     free (config);
 }
@@ -162,9 +171,8 @@ static void s_change (console_call_t *call, const s_request_t *request)
         const dt_group_t *config = &members->config;
         const dt_node_ids_t observers = admin_change_observers (&members->plan);
         const char *note = s_note (members, request);
-        s_answer (call, members->was_so || !request->dry_run,
-                  s_show_lists (config->leader, &config->voters, &config->observers),
-                  s_show_lists (config->leader, &members->plan.voters, &observers),
+        s_answer (call, members->was_so || !request->dry_run, config, config->leader,
+                  &members->plan.voters, &observers,
                   note ? note : json_string_value (json_array_get (caller.notes, 0)));
     }
     free (members);

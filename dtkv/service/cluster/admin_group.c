@@ -70,7 +70,7 @@ int admin_group_spare (const dt_group_t *config, const dt_node_ids_t *well)
     return next < spare ? next : spare;
 }
 
-bool admin_group_lives (const dt_group_t *config, const dt_node_ids_t *voters)
+dt_node_ids_t admin_group_alive (const dt_group_t *config)
 {
     dt_node_ids_t alive = {0};
     for (uint32_t i = 0; i < config->members_count; i++) {
@@ -78,5 +78,11 @@ bool admin_group_lives (const dt_group_t *config, const dt_node_ids_t *voters)
             alive.ids[alive.count++] = config->members[i].id;
         }
     }
+    return alive;
+}
+
+bool admin_group_lives (const dt_group_t *config, const dt_node_ids_t *voters)
+{
+    const dt_node_ids_t alive = admin_group_alive (config);
     return admin_change_spare (voters, &alive) >= 0;
 }

@@ -28,6 +28,9 @@ uint64_t admin_group_last (const dt_group_t *config);
 // there is no quorum.
 int admin_group_spare (const dt_group_t *config, const dt_node_ids_t *well);
 
+// The members that are alive, as the leader sees it.
+dt_node_ids_t admin_group_alive (const dt_group_t *config);
+
 // Whether a quorum of these voters is alive, as the leader sees it.
 bool admin_group_lives (const dt_group_t *config, const dt_node_ids_t *voters);
 

@@ -106,6 +106,54 @@ int admin_members_lead (admin_work_t *work, uint32_t *node)
     return admin_work_finish (work, "transfer-leader", code, &result);
 }
 
+// --- what a change risks -------------------------------------------------------------------------
+
+static dt_node_ids_t s_alive (const dt_group_t *config, const dt_node_ids_t *voters)
+{
+    const dt_node_ids_t answering = admin_group_alive (config);
+    dt_node_ids_t alive = {0};
+    for (uint32_t i = 0; i < voters->count; i++) {
+        const uint32_t id = voters->ids[i];
+        if (admin_change_has (&answering, id) || !admin_change_has (&config->voters, id)) {
+            alive.ids[alive.count++] = id;
+        }
+    }
+    return alive;
+}
+
+int admin_members_spare (const dt_group_t *config, const dt_node_ids_t *voters)
+{
+    const dt_node_ids_t alive = s_alive (config, voters);
+    return admin_change_spare (voters, &alive);
+}
+
+bool admin_members_warn (const dt_group_t *config, const dt_node_ids_t *voters, dt_buffer_t *text)
+{
+    const dt_node_ids_t alive = s_alive (config, voters);
+    if (alive.count == voters->count) {
+        return false;
+    }
+    if (!admin_group_is_from_leader (config)) {
+        dt_buffer_printf (text, "no leader answers, so it is not known which voters are alive%c",
+                          0);
+        return true;
+    }
+    for (uint32_t i = 0; i < voters->count; i++) {
+        if (!admin_change_has (&alive, voters->ids[i])) {
+            dt_buffer_printf (text, "node %u does not answer, ", voters->ids[i]);
+        }
+    }
+    const int spare = admin_change_spare (voters, &alive);
+    if (spare < 0) {
+        dt_buffer_printf (text, "so the voters would have no quorum%c", 0);
+    } else if (spare == 0) {
+        dt_buffer_printf (text, "so no further voter may fail afterwards%c", 0);
+    } else {
+        dt_buffer_printf (text, "so %d more of the voters may fail afterwards%c", spare, 0);
+    }
+    return true;
+}
+
 // --- catching up ---------------------------------------------------------------------------------
 
 typedef enum {
@@ -326,18 +374,21 @@ static int s_bring (admin_members_t *self, admin_work_t *work, const dt_group_no
 {
     const admin_found_t found = admin_work_probe (work, place);
     const uint64_t cluster_id = work->caller->limits.cluster_id;
-    if (admin_change_has (&self->config.voters, place->id)) {
+    const bool votes = admin_change_has (&self->config.voters, place->id);
+    const dt_group_node_t member = admin_group_member (&self->config, place->id);
+    if ((!votes || strcmp (member.service, place->service) != 0) && found.node_id != 0 &&
+        (found.node_id != place->id || found.cluster_id != cluster_id)) {
+        return S_REFUSE (self, SERVICE_IN_THE_WAY,
+                         "the node at %s is node %u of cluster %" PRIu64
+                         ", not node %u of cluster %" PRIu64 ": nothing was changed",
+                         place->service, found.node_id, found.cluster_id, place->id, cluster_id);
+    }
+    if (votes) {
         if (found.absence == ADMIN_ABSENT_NO) {
             return 0;
         }
         const int rc = s_remove_absent (self, place->id, found.absence == ADMIN_ABSENT_REMOVED);
         return rc != 0 || work->is_dry_run ? rc : s_give (work, &self->config, place);
-    }
-    if (found.node_id != 0 && (found.node_id != place->id || found.cluster_id != cluster_id)) {
-        return S_REFUSE (self, SERVICE_IN_THE_WAY,
-                         "the node at %s is node %u of cluster %" PRIu64
-                         ", not node %u of cluster %" PRIu64 ": nothing was changed",
-                         place->service, found.node_id, found.cluster_id, place->id, cluster_id);
     }
     if (found.state == ADMIN_HOSTED_LEADS && !admin_change_belongs (&self->config, place->id)) {
         return S_REFUSE (self, SERVICE_IN_THE_WAY,
@@ -365,6 +416,14 @@ static int s_prepare_node (admin_members_t *self, admin_change_t *change, dt_gro
         return rc;
     }
     s_locate (self, change, place);
+    const dt_group_node_t member = admin_group_member (&self->config, change->id);
+    if (work.is_dry_run && admin_change_belongs (&self->config, change->id) &&
+        (strcmp (member.peer, place->peer) != 0 || strcmp (member.service, place->service) != 0)) {
+        service_remark (
+            work.caller,
+            "node %u is a member already, so this would replace its addresses %s and %s", member.id,
+            member.peer, member.service);
+    }
     // A principal that may not change members must not make a console connect to any address.
     return code == DT_DENIED ? 0 : s_bring (self, &work, place);
 }

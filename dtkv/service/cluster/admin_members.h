@@ -3,6 +3,7 @@
 #ifndef ADMIN_MEMBERS_H
 #define ADMIN_MEMBERS_H
 
+#include "base/dt_buffer.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_work.h"
 
@@ -32,6 +33,13 @@ int admin_members_read (admin_members_t *self);
 // Make a change, in as many steps as it takes. A node that is to join is given the group first, if it
 // runs. The kind is not SUCCEED, which is chosen here.
 int admin_members_change (admin_members_t *self, const admin_change_t *wanted);
+
+// How many more of `voters` may fail, given the members that do not answer the leader; less than 0 if they
+// have no quorum. A node that is not a voter yet counts as alive, because it must catch up first.
+int admin_members_spare (const dt_group_t *config, const dt_node_ids_t *voters);
+
+// Append a warning, with a terminating zero, if some of `voters` do not answer. False: all answer.
+bool admin_members_warn (const dt_group_t *config, const dt_node_ids_t *voters, dt_buffer_t *text);
 
 // Commit or abort the change that is under way.
 int admin_members_end (admin_work_t *work, bool commits);
