@@ -108,7 +108,10 @@ def tour_documents(call: Client, node: lib.Node) -> None:
     index = call("applyDocument", 200, text, **how, expect=token, message="m", **IF_EXISTS)["index"]
     call("applyDocument", 400, b"a: [", **how)
     check(call("getLog", 200, path="config", limit=5, before=index + 1)["items"], "a write is kept")
-    call("revert", 200, {"do": "undo", "index": index, "message": "m"}, path="config")
+    undo = {"do": "undo", "index": index, "message": "m"}
+    token = call("revert", 200, {**undo, "dry_run": True}, path="config")["token"]
+    call("revert", 412, {**undo, "expect": "0" * 16}, path="config")
+    call("revert", 200, {**undo, "expect": token}, path="config")
     call(
         "revert", 200, {"do": "revert", "index": index, "dry_run": True}, path="config", root=False
     )
@@ -145,6 +148,8 @@ def tour_locks(call: Client, _node: lib.Node) -> None:
     call("useLock", 200, {**acquire, "permits": 2}, path="app.pool")
     session = grant["session"]
     check(call("listLocks", 200, path="app", limit=5, after="a")["items"], "the lock is listed")
+    for name, place in ("listLocks", {"path": "app"}), ("listAllLocks", {}):
+        check_equal(call(name, 200, **place, partial=True)["left_out"], [])
     check(call("listAllLocks", 200, limit=5, after="a")["items"], "the lock is listed")
     check(call("listSessions", 200, group=1, limit=5, after="0")["items"], "a session is listed")
     check(call("getSession", 200, session=session, group=1)["keys"], "the session owns a key")
@@ -286,6 +291,7 @@ def tour_cluster(call: Client, node: lib.Node) -> None:
     until(lambda: any(each["latency"] for each in call("getFigures", 200)["nodes"]), "figures")
     call("getFigures", 200, past=True)
     check_equal(call("getSelf", 200)["read"], [""])
+    check_equal(call("getSelf", 200, write=True)["write"], [""])
     leader = call("getCluster", 200, group=1)["groups"][0]["leader"]
     other = leader % 3 + 1
     call("transferLeader", 200, {"group": 1, "node": other, "dry_run": True})

@@ -541,6 +541,19 @@ bool client_list_is_at_mount (const dt_list_t *self)
     return self->below && (!self->below->started || client_list_is_at_mount (self->below));
 }
 
+bool client_list_leave_mount (dt_list_t *self, dt_buffer_t *name)
+{
+    if (!self->below) {
+        return false;
+    }
+    for (; self->below->below; self = self->below) {
+        dt_buffer_append (name, self->name.data, self->mount_bytes);
+    }
+    dt_buffer_append (name, self->name.data, self->mount_bytes - 1);
+    dt_list_close (&self->below);
+    return true;
+}
+
 uint64_t client_list_index (const dt_list_t *self)
 {
     return self->page ? self->page->index : 0;

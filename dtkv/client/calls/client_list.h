@@ -66,6 +66,10 @@ void client_list_position (const dt_list_t *self, dt_buffer_t *name);
 // Whether the last item is a mount point whose subtree comes next, also with DT_KEYS_ONLY.
 bool client_list_is_at_mount (const dt_list_t *self);
 
+// Give up the innermost mounted subtree that the list is in, as after its failure, and continue behind it.
+// Its name is appended. False: the list is in none.
+bool client_list_leave_mount (dt_list_t *self, dt_buffer_t *name);
+
 // The index of the last page from the group of the list's own path; 0 before the first.
 uint64_t client_list_index (const dt_list_t *self);
 

@@ -13,7 +13,7 @@ typedef struct {
     void (*run) (console_call_t *call);
     int variant;           // Becomes call->variant, and tells apart the actions that share `run`.
     unsigned required;     // So many of the first fields must be present.
-    const char *fields[8]; // All that are allowed, including "do". They end with NULL.
+    const char *fields[9]; // All that are allowed, including "do". They end with NULL.
 } console_action_t;
 
 // Read the body of a POST that takes no parameters, and answer with the action that it names.

@@ -63,6 +63,9 @@ static bool s_take (void *user, const dt_version_t *version, document_retype_t r
     json_t *item =
         console_changes_add (&self->changes, version->path, version->before, version->after);
     console_changes_set_types (item, retype.before, retype.after);
+    if (item && version->moved_from.bytes > 0) {
+        json_object_set_new (item, "moved_from", console_json_path (version->moved_from, false));
+    }
     self->stamp = item ? 0 : self->log->stamp;
     return item != NULL;
 }

@@ -38,6 +38,20 @@ json_t *console_mask (console_masks_t *self, dt_bytes_t path, json_t *node)
     return node;
 }
 
+// A key loses its mark when it is removed, so the state at the time of the change is asked too.
+json_t *console_mask_change (console_masks_t *self, uint64_t index, const dt_watch_change_t *change,
+                             json_t *shown)
+{
+    json_t *previous = json_object_get (shown, "previous");
+    if (self->is_on && (json_object_get (shown, "value") || json_object_get (previous, "value"))) {
+        document_secrets_recall_at (&self->secrets, change->path, index - change->removed);
+    }
+    if (json_object_get (console_mask (self, change->path, previous), "secret")) {
+        json_object_set_new (shown, "secret", json_true ());
+    }
+    return console_mask (self, change->path, shown);
+}
+
 // The headers identify it, also among dead letters and in a topic that is no longer a feed.
 json_t *console_show_message (console_masks_t *self, const dt_message_t *message)
 {

@@ -3,6 +3,7 @@
 #ifndef CONSOLE_MASKS_H
 #define CONSOLE_MASKS_H
 
+#include "dtkv/client/dt_client_watch.h"
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/service/tree/document_secrets.h"
 
@@ -22,6 +23,10 @@ void console_masks_deinit (console_masks_t *self);
 
 // If the path is secret, give its JSON the field `secret` in place of `value`. Returns the JSON.
 json_t *console_mask (console_masks_t *self, dt_bytes_t path, json_t *node);
+
+// The same for a change of the watch event with this index, and for its field `previous`.
+json_t *console_mask_change (console_masks_t *self, uint64_t index, const dt_watch_change_t *change,
+                             json_t *shown);
 
 // A message as JSON. If it is a change feed's, and has a secret value, it gets the field `secret`.
 json_t *console_show_message (console_masks_t *self, const dt_message_t *message);

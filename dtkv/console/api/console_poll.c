@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/coordination/client_watch_flow.h"
+#include "dtkv/console/api/console_masks.h"
 #include "dtkv/console/api/console_watch.h"
 
 enum {
@@ -35,6 +36,7 @@ typedef struct {
     http_task_t task; // For that.
     bool is_encoding; // A thread or a task works on `changes` and the answer.
     dt_iterator_t changes;
+    uint64_t index;                 // Of their event.
     uint64_t answer_bytes, backlog; // What they count as, among the caller's answers.
 } s_poll_t;
 
@@ -202,15 +204,32 @@ static int s_count (const s_poll_t *self, uint64_t *counted, size_t bytes)
     return bytes > ANSWER_BYTES_MAX ? DT_TOO_BIG : fits ? 0 : DT_BUSY;
 }
 
+// The page gets secret values masked. That takes requests, so a thread encodes.
+static bool s_masks (const s_poll_t *self)
+{
+    return self->changes.left > 0 && s_has_values (self) && console_call_is_from_page (self->call);
+}
+
 static void s_encode (s_poll_t *self)
 {
+    console_masks_t masks;
+    console_masks_init (&masks, self->call, s_masks (self), false);
+    if (masks.is_on) { // The node has applied what it reports.
+        self->call->reading = (dt_call_options_t){.read_mode = DT_READ_STALE};
+        document_secrets_recall_event (&masks.secrets, self->changes);
+    }
     dt_buffer_t *out = &self->call->answer->body;
     for (dt_watch_change_t change;
          !self->failure && dt_watch_change_next (&self->changes, &change);) {
         dt_buffer_append (out, ", ", out->bytes > strlen (OPENING) ? 2 : 0);
-        console_json_append (out, console_watch_change (&change, s_has_values (self)));
+        json_t *shown = console_watch_change (&change, s_has_values (self));
+        if (masks.is_on) { // The page also needs to know which changes belong together.
+            json_object_set_new (shown, "event", console_json_number (self->index));
+        }
+        console_json_append (out, console_mask_change (&masks, self->index, &change, shown));
         self->failure = s_count (self, &self->answer_bytes, out->bytes);
     }
+    console_masks_deinit (&masks);
 }
 
 static void s_on_encoded (console_call_t *call)
@@ -239,6 +258,7 @@ static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_
     s_poll_t *self = argument;
     console_call_t *call = self->call;
     self->changes = event->changes;
+    self->index = event->index;
     if (event->kind == DT_WATCH_READY) {
         self->away = 0;
         // A cursor without a group may have another group's index, which proves nothing here.
@@ -255,7 +275,8 @@ static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_
     } else if (event->kind == DT_WATCH_AWAY) {
         self->away = event->code ? event->code : DT_TIMEOUT;
     }
-    const bool is_long = event->count > 0 && !console_watch_are_short (event->changes);
+    const bool is_long =
+        s_masks (self) || (event->count > 0 && !console_watch_are_short (event->changes));
     self->is_encoding = is_long || (event->count > 0 && http_loop_is_late (call->port->loop));
     if (is_long) {
         console_run_job (call, &console_encoding, s_encode_on_thread);

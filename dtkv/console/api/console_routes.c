@@ -68,7 +68,7 @@ const console_route_t console_routes[] = {
     {"GET", "/v1/cluster", console_cluster, CONSOLE_ANY, NULL, PORT},
     {"POST", "/v1/cluster/leader", console_lead, CONSOLE_ANY, NULL, PORT},
     {"POST", "/v1/cluster/members", console_members, CONSOLE_ANY, NULL, PORT},
-    {"GET", "/v1/self", console_self, CONSOLE_UNCONDITIONAL, NONE, PORT},
+    {"GET", "/v1/self", console_self, CONSOLE_UNCONDITIONAL, CONSOLE_NAMES ("write"), PORT},
     {"GET", "/v1/sessions/", console_sessions, CONSOLE_ANY, NULL, PORT},
     {"GET", "/v1/quotas/", console_quotas, CONSOLE_ANY, CONSOLE_NAMES ("limit", "after", "near"),
      PORT},

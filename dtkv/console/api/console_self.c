@@ -24,12 +24,14 @@ static json_t *s_show_path (console_call_t *call, dt_bytes_t path, bool probes)
 // Add the subtrees of each permission. Without a rule, `is_open` says whether all is allowed or nothing.
 // Returns false after answering.
 static bool s_add_grants (console_call_t *call, const access_rule_t *rule, bool is_open,
-                          json_t *answer)
+                          bool with_write, json_t *answer)
 {
     static const uint32_t rights[] = {PROTOCOL_RIGHT_LIST, PROTOCOL_RIGHT_READ,
-                                      PROTOCOL_RIGHT_WATCH, PROTOCOL_RIGHT_OPERATE};
+                                      PROTOCOL_RIGHT_WATCH, PROTOCOL_RIGHT_OPERATE,
+                                      PROTOCOL_RIGHT_WRITE};
+    const size_t count = sizeof rights / sizeof *rights - !with_write;
     int rc = 0;
-    for (size_t i = 0; rc == 0 && i < sizeof rights / sizeof *rights; i++) {
+    for (size_t i = 0; rc == 0 && i < count; i++) {
         access_paths_t paths = {.rights = rights[i]};
         rc = access_paths_find (&paths, rule->caller, dt_bytes (rule->text.data, rule->text.bytes));
         json_t *shown = is_open ? json_pack ("[s]", "") : json_array ();
@@ -63,6 +65,10 @@ static json_t *s_show_writer (console_call_t *call, dt_bytes_t name)
 
 void console_self (console_call_t *call)
 {
+    bool with_write;
+    if (!console_call_flag (call, "write", &with_write)) {
+        return;
+    }
     call->reading.read_mode = DT_READ_STALE; // The page needs this also without a quorum.
     const dt_call_options_t options = console_call_reading (call, DT_KEYS_ONLY);
     dt_node_t node = {0};
@@ -83,7 +89,7 @@ void console_self (console_call_t *call)
                       !rule.exists &&
                           dt_client_list (call->client, dt_text (""), &(dt_page_t){.items_max = 1},
                                           &options, NULL) != DT_DENIED,
-                      answer)) {
+                      with_write, answer)) {
         console_answer_json (call, 200, json_incref (answer));
     }
     (void) access_rule_end (&rule);

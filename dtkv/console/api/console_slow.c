@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/service/cluster/admin_roster.h"
 #include "dtkv/service/cluster/admin_slow.h"
 #include "transport/protocol/protocol_latency.h"
 #include "transport/protocol/protocol_operation.h"
@@ -40,6 +40,26 @@ static json_t *s_show (const admin_slow_item_t *item)
     return self;
 }
 
+// Ask each node of the cluster, and note those that fail. Returns DT_DENIED or DT_SUCCESS.
+static int s_gather (const console_asker_t *asker, const cluster_catalog_t *catalog,
+                     admin_slow_t *found, json_t *left_out)
+{
+    const admin_cluster_source_t source = console_view_shared_source (asker);
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const dt_group_node_t node = admin_roster_place (&catalog->nodes[i]);
+        const int code = admin_cluster_is_admitted (catalog, &catalog->nodes[i])
+                             ? admin_slow_ask (found, &source, &node)
+                             : DT_SUCCESS;
+        if (code == DT_DENIED) {
+            return code;
+        }
+        if (code != DT_SUCCESS) {
+            json_array_append_new (left_out, json_integer (node.id));
+        }
+    }
+    return DT_SUCCESS;
+}
+
 void console_slow (console_call_t *call)
 {
     static const char *const parameters[] = {"limit", NULL};
@@ -48,28 +68,26 @@ void console_slow (console_call_t *call)
         !console_call_number (call, "limit", ITEMS_MAX, &limit)) {
         return;
     }
-    dt_group_t *config = dt_zalloc (1, sizeof *config);
     const console_asker_t asker = console_call_asker (call);
-    const admin_cluster_source_t source = console_view_shared_source (&asker);
+    const admin_cluster_source_t source = console_view_source (&asker);
+    admin_cluster_t view = {0};
     admin_slow_t found = {0};
-    dt_result_t *result = NULL;
-    int code = console_view_config (&asker, 0, config, &result);
-    bool denied = false;
-    for (uint32_t i = 0; dt_code_is_success (code) && i < config->members_count; i++) {
-        denied = admin_slow_ask (&found, &source, &config->members[i]) == DT_DENIED || denied;
-    }
-    if (denied) {
+    json_t *left_out = json_array ();
+    int code = admin_cluster_view (&view, &source);
+    code = code ? code : s_gather (&asker, &view.catalog, &found, left_out);
+    if (code == DT_DENIED) {
         console_refuse (call, 403, DT_REASON_NO_PERMISSION, "needs operate");
-    } else if (!dt_code_is_success (code)) {
-        console_fail (call, code, result);
+    } else if (code != DT_SUCCESS) {
+        console_fail (call, code, NULL);
     } else {
         json_t *items = json_array ();
         for (size_t i = 0; i < found.count && i < limit; i++) {
             json_array_append_new (items, s_show (&found.items[i]));
         }
-        console_answer_json (call, 200, json_pack ("{s:o}", "items", items));
+        console_answer_json (call, 200,
+                             json_pack ("{s:o, s:O}", "items", items, "left_out", left_out));
     }
-    dt_result_free (&result);
+    json_decref (left_out);
     free (found.items);
-    free (config);
+    admin_cluster_deinit (&view);
 }

@@ -91,21 +91,6 @@ static void s_say (s_stream_t *self, const char *event, json_t *data, dt_buffer_
     dt_buffer_append (out, "\n\n", 2);
 }
 
-// A key loses its mark when it is removed, so the state at the time of the change is asked too.
-static json_t *s_mask_change (const s_stream_t *self, console_masks_t *masks,
-                              const dt_watch_change_t *change, json_t *shown)
-{
-    json_t *previous = json_object_get (shown, "previous");
-    if (masks->is_on && (json_object_get (shown, "value") || json_object_get (previous, "value"))) {
-        document_secrets_recall_at (&masks->secrets, change->path,
-                                    self->event.index - change->removed);
-    }
-    if (json_object_get (console_mask (masks, change->path, previous), "secret")) {
-        json_object_set_new (shown, "secret", json_true ());
-    }
-    return console_mask (masks, change->path, shown);
-}
-
 // Append a slice of the present event's changes, and after the last one the end of the event.
 static void s_say_slice (s_stream_t *self)
 {
@@ -117,9 +102,9 @@ static void s_say_slice (s_stream_t *self)
         document_secrets_recall_event (&masks.secrets, self->event.changes);
     }
     while (bytes < SLICE_BYTES && dt_watch_change_next (&self->changes, &change)) {
-        console_json_append (
-            &self->piece,
-            s_mask_change (self, &masks, &change, console_watch_change (&change, !self->names)));
+        console_json_append (&self->piece,
+                             console_mask_change (&masks, self->event.index, &change,
+                                                  console_watch_change (&change, !self->names)));
         dt_buffer_append (&self->piece, ", ", self->changes.left > 0 ? 2 : 0);
         bytes += console_watch_change_bytes (&change);
     }

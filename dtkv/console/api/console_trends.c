@@ -140,7 +140,8 @@ void console_trends_note (console_trends_t *self, int64_t now_ms, const json_t *
     for (size_t i = 0; i < json_array_size (consumers); i++) {
         const json_t *consumer = json_array_get (consumers, i);
         const json_t *queue = json_object_get (consumer, "queue");
-        const double lag = s_number (consumer, "lag");
+        // Deleted messages are no backlog. Only the `lag` of a position includes them.
+        const double lag = s_number (consumer, "lag") - (queue ? 0 : s_number (consumer, "missed"));
         largest = s_larger (largest, lag);
         if (queue) {
             s_note (

@@ -380,6 +380,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/limit'}
         - {$ref: '#/components/parameters/after'}
+        - {name: partial, in: query, description: 'Leave out mounted subtrees that cannot be read, instead of failing.', schema: {type: boolean}}
       responses:
         '200': {$ref: '#/components/responses/Locks'}
         default: {$ref: '#/components/responses/Error'}
@@ -407,6 +408,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/limit'}
         - {$ref: '#/components/parameters/after'}
+        - {name: partial, in: query, description: 'Leave out mounted subtrees that cannot be read, instead of failing.', schema: {type: boolean}}
       responses:
         '200': {$ref: '#/components/responses/Locks'}
         default: {$ref: '#/components/responses/Error'}
@@ -416,6 +418,8 @@ paths:
       operationId: getSelf
       tags: [cluster]
       summary: Read the caller's name, and where it has permissions
+      parameters:
+        - {name: write, in: query, description: Adds the field `write`., schema: {type: boolean}}
       responses:
         '200':
           description: The caller, according to the node's own copy of the rules.
@@ -1002,6 +1006,7 @@ paths:
                 required: [items]
                 properties:
                   items: {type: array, items: {$ref: '#/components/schemas/SlowRequest'}}
+                  left_out: {type: array, items: {type: integer, format: int64}, description: The nodes that did not answer.}
         default: {$ref: '#/components/responses/Error'}
 
   /v1/usage:
@@ -1473,6 +1478,7 @@ components:
         next: {type: string, nullable: true}
         next_param: {$ref: '#/components/schemas/Param'}
         items: {type: array, items: {$ref: '#/components/schemas/Lock'}}
+        left_out: {type: array, items: {$ref: '#/components/schemas/LeftOut'}, description: Only with `partial`.}
         mounts:
           type: array
           items: {type: string}
@@ -1510,6 +1516,7 @@ components:
         list: {type: array, items: {type: string}}
         read: {type: array, items: {type: string}}
         watch: {type: array, items: {type: string}}
+        write: {type: array, items: {type: string}}
         operate: {type: boolean}
     SessionPage:
       type: object
@@ -1572,6 +1579,7 @@ components:
         message: {type: string}
         dry_run: {type: boolean}
         reveal: {type: boolean, description: Include the values that are marked as secret.}
+        expect: {type: string, description: 'The `token` of a dry run. If the changes differ from those, the status is 412.'}
         skip_lost: {type: boolean, description: Leave keys as they are if their version is no longer kept.}
         remove_moved: {type: boolean, description: Makes an undo remove keys that were moved in instead of moving them back.}
     Applied:
@@ -1605,6 +1613,7 @@ components:
         secret: {type: boolean, description: 'The values are masked, so `before` and `after` are null.'}
         before_order: {type: string, description: 'If the order of a map changes: its names, separated by commas.'}
         after_order: {type: string}
+        moved_from: {type: string, description: 'In a log, the path from which the write moved it here.'}
     LogPage:
       type: object
       required: [kept, next, items]
@@ -2154,6 +2163,7 @@ components:
         before: {$ref: '#/components/schemas/Membership'}
         after: {$ref: '#/components/schemas/Membership'}
         note: {type: string, nullable: true}
+        warning: {type: string, nullable: true, description: Names the voters that do not answer.}
     Membership:
       type: object
       required: [leader, voters, observers, tolerates]
@@ -2162,6 +2172,7 @@ components:
         voters: {type: array, items: {type: integer, format: int64}}
         observers: {type: array, items: {type: integer, format: int64}}
         tolerates: {type: integer, format: int64}
+        spare: {type: integer, format: int64, description: How many more voters may fail than those that do not answer.}
     QuotaPage:
       type: object
       required: [next, items, left_out]

@@ -356,7 +356,7 @@ static int s_collect (document_revert_t *self)
     return rc;
 }
 
-static uint64_t s_hash_changes (const document_revert_t *self)
+uint64_t document_revert_fingerprint (const document_revert_t *self)
 {
     uint64_t hash = 0;
     for (size_t i = 0; i < self->count; i++) {
@@ -377,10 +377,11 @@ static int s_collect_at_once (document_revert_t *self)
     if (!self->knows_mounts) {
         s_find_mounts (self);
     }
-    const uint64_t hash = s_hash_changes (self);
+    const uint64_t hash = document_revert_fingerprint (self);
     rc = self->mounts ? s_collect (self) : 0;
-    return rc == 0 && s_hash_changes (self) != hash ? document_revert_refuse_changed (self->caller)
-                                                    : rc;
+    return rc == 0 && document_revert_fingerprint (self) != hash
+               ? document_revert_refuse_changed (self->caller)
+               : rc;
 }
 
 document_revert_t *document_revert_new (service_caller_t *caller, document_revert_options_t options)

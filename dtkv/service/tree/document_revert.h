@@ -37,6 +37,9 @@ void document_revert_destroy (document_revert_t **self_p);
 // Find the operations. The functions below may be called once this has succeeded.
 int document_revert_plan (document_revert_t *self);
 
+// A number that stands for the operations, and for the present state of their keys.
+uint64_t document_revert_fingerprint (const document_revert_t *self);
+
 // For a dry run: refuse an undo that would fail because a directory to remove has other keys by now.
 int document_revert_check_directories (const document_revert_t *self);
 
