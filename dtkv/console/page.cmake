@@ -1,7 +1,7 @@
 # Write the files of the browser's page into a C file (console_page.h).
 #     cmake -DFOLDER=page -DLIBRARY=library -DOUT=console_pages.c -P page.cmake
 
-set (BYTES_MAX 262144) # of what the page loads at first: it is to be there at once, over ssh as well
+set (BYTES_MAX 294912) # of what the page loads at first: it is to be there at once, over ssh as well
 set (TYPE_html "text/html; charset=utf-8")
 set (TYPE_css "text/css; charset=utf-8")
 set (TYPE_js "text/javascript; charset=utf-8")

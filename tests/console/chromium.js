@@ -8,7 +8,7 @@ const { chromium } = createRequire(new URL('../../dtkv/client/js/package.json', 
 
 const PATIENCE_MS = 60000; // for a busy machine
 
-export async function launch(program) {
+export async function launch(program, options = {}) {
   const browser = await chromium.launch({
     executablePath: program,
     chromiumSandbox: process.getuid?.() !== 0, // as root it does not start with it
@@ -21,7 +21,7 @@ export async function launch(program) {
       '--disable-sync',
     ],
   });
-  const context = await browser.newContext({ viewport: { width: 1100, height: 700 } });
+  const context = await browser.newContext({ viewport: { width: 1100, height: 700 }, ...options });
   context.setDefaultTimeout(PATIENCE_MS);
   return { browser, context };
 }

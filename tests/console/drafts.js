@@ -1,10 +1,10 @@
-// An unsaved edit while users sign out and in. test_page_keys.py starts a cluster with a key and runs
+// An unsaved edit survives a reload, but not a sign-out. test_page_keys.py starts a cluster with a key and runs
 //     node drafts.js CHROMIUM ADDRESS WRITER-KEY-FILE LISTER-KEY-FILE
 // app.db is "db1". The first client key may read and write `app`, and the second may only list it.
 
 import assert from 'node:assert/strict';
 import { launch } from './chromium.js';
-import { awaitValue, saveValue, typeValue } from './editing.js';
+import { awaitValue, typeValue } from './editing.js';
 
 const [program, address, writer, lister] = process.argv.slice(2);
 const { browser, context } = await launch(program);
@@ -17,6 +17,8 @@ await page.goto(`${address}#/keys/app/db`);
 await signIn(writer);
 await row.getByText('db1').waitFor();
 await typeValue(page, 'db2');
+await page.reload();
+await awaitValue(page, 'db2');
 
 await signOut();
 await signIn(lister);
@@ -25,7 +27,5 @@ assert.doesNotMatch(await page.locator('main').textContent(), /db[12]/);
 
 await signOut();
 await signIn(writer);
-await awaitValue(page, 'db2');
-await saveValue(page);
-await row.getByText('db2').waitFor();
+await awaitValue(page, 'db1');
 await browser.close();

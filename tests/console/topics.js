@@ -45,9 +45,9 @@ await beginsAt(30);
 
 await page.getByRole('link', { name: 'Topics' }).click();
 assert.match(await row('far.<b>mounted'), /\s1\s.*unlimited/s);
-assert.match(await row('jobs.resize'), /\s45\s.*7 d, 1.0 GiB\s+2\s+48\s/s);
+assert.match(await row('jobs.resize'), /\s45\s.*7 d, 1.0 GiB\s+2\s+45\s/s);
 await page.getByRole('link', { name: 'jobs.resize' }).click();
-assert.match(await row('archive'), /\s2\s+48\s.*3 deleted before it read them/s);
+assert.match(await row('archive'), /\s2\s+45\s.*3 deleted before it read them/s);
 
 for (const [name, offset] of [
   ['Older', 10],
@@ -69,10 +69,10 @@ await send('POST', 'messages/jobs/resize', [
   { value: '<img src=x>\u202e', key: '', headers: [{ name: '<b>trace', value: null }] },
   { value: { base64: '/wD+' } },
 ]);
-await see(/^Largest lag50 messages$/);
+await see(/^Largest lag47 messages$/);
 const line = (name) => page.getByRole('figure', { name }).locator('path').getAttribute('d');
 assert.match(await line('Publish rate'), / (?!100)[\d.]+(h0|L|$)/, 'a rate above 0');
-assert.match(await line('Largest lag'), /^M\S+ 20h0.*L100 16\.6\d*$/, '48 and 50 of 60');
+assert.match(await line('Largest lag'), /^M\S+ 25h0.*L100 21\.6\d*$/, '45 and 47 of 60');
 await button('Show unread').click();
 await beginsAt(40);
 if (screenshot) {

@@ -47,7 +47,7 @@ def test_keys_are_browsed_edited_and_read_without_a_quorum(workspace: lib.Worksp
     check(user.returncode == 0, said)
 
 
-def test_an_edit_outlives_signing_in_again(workspace: lib.Workspace) -> None:
+def test_an_edit_ends_with_its_sign_in(workspace: lib.Workspace) -> None:
     chromium = find_chromium()
     guarded = Guarded(workspace, console="tcp://127.0.0.1:*")
     guarded.admin("put", "-p", "app.db", "db1")

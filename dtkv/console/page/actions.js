@@ -1,13 +1,12 @@
 // The dialogs that create, rename, copy and remove, and that set a time to live.
 
-import { ask, get, post } from './api.js';
+import { ask, get } from './api.js';
 import { h, stored, tell } from './dom.js';
-import { form, typeSelect } from './form.js';
-import { canonical, count, parent, shown, typed } from './format.js';
+import { form, preview, typeSelect } from './form.js';
+import { canonical, count, label, parent, shown, typed } from './format.js';
 import { drafts } from './kept.js';
+import { write } from './write.js';
 
-export const PATH_ADVICE =
-  'Separate names with slashes or dots, and write a dot in a name as %2E. Missing directories are created.';
 const UNITS = { seconds: 1000, minutes: 60000, hours: 3600000, days: 86400000 };
 
 /** A field for a time to live. `ms()` is null if it is empty. @param {number} [initialMs] */
@@ -32,47 +31,85 @@ export function ttlField(initialMs, title = 'Time to live', none = 'Never expire
   };
 }
 
+/**
+ * A field for a path, which says what its dots and slashes will mean.
+ * @param {string} title @param {string} noun what the path names @param {string} base the directory in which it begins
+ */
+export function pathField(title, noun, base, value = '', required = true) {
+  const meaning = h('p.dim', { id: 'meaning' });
+  const path = () => base + typed(input.value);
+  const explain = () => {
+    const names = path()
+      .split('/')
+      .filter(Boolean)
+      .map((part) => h('strong', {}, stored(label(part))));
+    const own = typed(input.value) && names.pop();
+    const above = names.flatMap((name, at) => [at > 0 ? ' › ' : ' in the directory ', name]);
+    meaning.replaceChildren(
+      ...(own ? [`This is the ${noun} `, own, ...above, '. '] : []),
+      'A dot or a slash ends the name of a directory, which is created if it is missing. To keep a dot in a name, write %2E.',
+    );
+  };
+  const input = h('input', {
+    required,
+    value,
+    pattern: '.*[^\\/.].*',
+    'aria-describedby': 'meaning',
+    oninput: explain,
+  });
+  explain();
+  return { input, path, elements: [h('label', {}, title, input), meaning] };
+}
+
+/** Write something new. @param {string} route @param {import('./write.js').Write} request @param {string} noun */
+export const create = (route, request, noun) =>
+  write('PUT', route, { ...request, headers: { 'If-None-Match': '*' } }).catch((error) => {
+    throw error.status === 412 && !error.unknown
+      ? new Error(`This ${noun} already exists.`)
+      : error;
+  });
+
+/** @param {string} noun @param {string} directory */
+const newIn = (noun, directory) =>
+  `New ${noun}${directory && ` in ${shown(directory.slice(0, -1))}`}`;
+
+/** @param {string} directory */
+export function createDirectory(directory) {
+  const where = pathField('Name', 'directory', directory);
+  form(newIn('directory', directory), where.elements, 'Create', async () => {
+    await create(`keys/${where.path()}/`, {}, 'path');
+    location.hash = `#/keys/${where.path()}/`;
+  });
+}
+
 /** @param {string} directory */
 export function createKey(directory) {
-  const becomes = h('p.dim', { id: 'becomes' }, PATH_ADVICE);
-  const where = h('input', {
-    required: true,
-    pattern: '.*[^\\/.].*',
-    'aria-describedby': 'becomes',
-    oninput: () => becomes.replaceChildren(shown(directory + typed(where.value))),
-  });
+  const where = pathField('Name', 'key', directory);
   const text = h('textarea', { rows: 6 });
   const ttl = ttlField();
   const type = typeSelect();
   const secret = h('input', { type: 'checkbox' });
   const fields = [
-    h('label', {}, 'Name', where),
-    becomes,
+    where.elements,
     h('label', {}, 'Value', text),
     h('label', {}, 'Type', type),
     h('label', {}, secret, 'Mark as secret'),
     ttl.element,
   ];
-  form(
-    directory ? `New key in ${shown(directory.slice(0, -1))}` : 'New key',
-    fields,
-    'Create',
-    async () => {
-      const path = directory + typed(where.value);
-      const query = [
-        ttl.ms() !== null && `ttl_ms=${ttl.ms()}`,
-        type.value !== 'text' && `type=${type.value}`,
-        secret.checked && 'secret',
-      ].filter(Boolean);
-      await ask('PUT', `keys/${path}${query.length ? '?' : ''}${query.join('&')}`, {
-        body: text.value,
-        headers: { 'If-None-Match': '*' },
-      }).catch((error) => {
-        throw error.status === 412 ? new Error('This key already exists.') : error;
-      });
-      location.hash = `#/keys/${path}`;
-    },
-  );
+  form(newIn('key', directory), fields, 'Create', async () => {
+    const path = where.path();
+    const query = [
+      ttl.ms() !== null && `ttl_ms=${ttl.ms()}`,
+      type.value !== 'text' && `type=${type.value}`,
+      secret.checked && 'secret',
+    ].filter(Boolean);
+    await create(
+      `keys/${path}${query.length ? '?' : ''}${query.join('&')}`,
+      { body: text.value },
+      'key',
+    );
+    location.hash = `#/keys/${path}`;
+  });
 }
 
 /** A name as `typed` takes it, or null if it cannot be typed. @param {string} part */
@@ -92,34 +129,60 @@ export function moveOrCopy(what, path) {
   const names = source.split('/').map(typable);
   // If the path cannot be typed, the user gives a name in the same directory.
   const base = names.includes(null) ? parent(path) : '';
-  const where = h('input', { required: true, value: names.includes(null) ? '' : names.join('.') });
-  const fields = [
-    h('label', {}, base ? 'New name' : 'New path', where),
-    h('p.dim', {}, `${PATH_ADVICE} Nothing is overwritten.`),
-  ];
+  const where = pathField(
+    base ? 'New name' : 'New path',
+    source === path ? 'key' : 'directory',
+    base,
+    names.includes(null) ? '' : names.join('.'),
+  );
+  const fields = [where.elements, h('p.dim', {}, 'Nothing is overwritten.')];
   form(`${verb} ${shown(source)}`, fields, verb, async () => {
-    const to = canonical(base + typed(where.value));
-    const { index } = await post(`keys/${source}`, { do: what, to });
-    if (what === 'move') await moveDrafts(source, to, index);
-    tell(what === 'move' ? 'Renamed.' : 'Copied.');
-    location.hash = `#/keys/${to}${path.slice(source.length)}`;
+    const to = canonical(where.path());
+    const go = async () => {
+      const moveDrafts = what === 'move' ? await planDrafts(source, to) : null;
+      await write('POST', `keys/${source}`, { json: { do: what, to } });
+      await moveDrafts?.();
+      tell(what === 'move' ? 'Renamed.' : 'Copied.');
+      location.hash = `#/keys/${to}${path.slice(source.length)}`;
+    };
+    if (what === 'copy' || !(await keepsVersions(source)) || (await keepsVersions(to)) !== false) {
+      await go();
+      return;
+    }
+    const warning = [
+      stored(shown(to)),
+      ' keeps no versions, so later changes cannot be undone. The versions so far stay in the History of ',
+      stored(shown(source)),
+      '. To keep versions at the new path, run "dtctl versions" for it before you rename.',
+    ];
+    form('Rename without versions?', [h('p', {}, warning)], 'Rename', go, { isDanger: true });
   });
 }
 
-/** Unsaved edits follow their keys. @param {string} from @param {string} to @param {number} index of the move */
-async function moveDrafts(from, to, index) {
-  for (const path of drafts.paths().filter((each) => `${each}/`.startsWith(`${from}/`))) {
-    const draft = drafts.get(path);
-    // The edit stays free of conflict only if the value that moved is the one that it began with.
-    const moved = await get(`keys/${path}?meta&at=${index - 1}`).catch(() => null);
-    // A key that moves with its directory does not get the index of the move.
-    const target = to + path.slice(from.length);
-    const arrived = await get(`keys/${target}?meta&at=${index}`).catch(() => null);
-    if (!draft) continue;
-    drafts.drop(path);
-    const isCurrent = arrived && moved?.index === draft.index;
-    drafts.set(target, isCurrent ? { ...draft, index: arrived.index } : draft);
-  }
+/** Undefined if the node does not say. @param {string} path */
+const keepsVersions = async (path) => (await get(`log/${path}?limit=1`).catch(() => null))?.kept;
+
+/** Unsaved edits follow their keys. Returns what moves them after the rename. @param {string} from @param {string} to */
+async function planDrafts(from, to) {
+  const read = (/** @type {string} */ path) => get(`keys/${path}?meta&reveal`).catch(() => null);
+  const paths = drafts.paths().filter((each) => `${each}/`.startsWith(`${from}/`));
+  const olds = await Promise.all(paths.map(read));
+  return async () => {
+    for (const [at, path] of paths.entries()) {
+      const target = to + path.slice(from.length);
+      const [old, arrived, draft] = [olds[at], await read(target), drafts.get(path)];
+      if (!draft) continue;
+      // The edit stays free of conflict only if the value that has arrived is the one that it began with.
+      const isCurrent =
+        arrived && old?.index === draft.index && old.value?.text === arrived.value?.text;
+      drafts.drop(path);
+      drafts.set(target, {
+        ...draft,
+        secret: draft.secret || old?.secret,
+        index: isCurrent ? arrived.index : draft.index,
+      });
+    }
+  };
 }
 
 /** @param {string} path @param {any} node @param {() => unknown} done */
@@ -137,23 +200,24 @@ export function setTtl(path, node, done) {
   );
   form('Time to live', [ttl.element, advice, effect], 'Set', async () => {
     const change = { do: 'set_ttl', ttl_ms: ttl.ms() };
-    await post(`keys/${path.replace(/\/$/, '')}`, change, { 'If-Match': `"${node.index}"` });
+    await write('POST', `keys/${path.replace(/\/$/, '')}`, {
+      json: change,
+      headers: { 'If-Match': `"${node.index}"` },
+    });
     done();
   });
 }
 
 /** @param {string} directory */
-export async function removeDirectory(directory) {
-  const there = await get(`keys/${directory}?recursive&count`).catch((error) =>
-    tell(error.message),
-  );
-  if (!there) return;
+async function removal(directory) {
+  // The count is newer than this index, so it lacks nothing that the condition lets pass.
+  const tag = (await ask('GET', `keys/${directory}?meta`)).headers.get('ETag') ?? '';
+  const there = await get(`keys/${directory}?recursive&count`);
   const topics = await get(`topics/${directory}?limit=1`).catch(() => null);
   if (topics?.items.length > 0) {
-    tell(
+    throw new Error(
       `This directory cannot be removed while it contains the topic ${shown(topics.items[0].path)}.`,
     );
-    return;
   }
   const warning = h(
     'p',
@@ -163,9 +227,21 @@ export async function removeDirectory(directory) {
       ? ` and everything in it (keys and directories: ${count(there.count)}) will be removed. You can undo this only if the path keeps versions.`
       : ' is empty.',
   );
-  const remove = async () => {
-    await ask('DELETE', `keys/${directory.slice(0, -1)}?recursive`);
+  const apply = async () => {
+    await write('DELETE', `keys/${directory.slice(0, -1)}?recursive`, {
+      headers: { 'If-Match': tag },
+    });
     location.hash = `#/keys/${parent(directory)}`;
   };
-  form('Remove this directory?', [warning], 'Remove', remove, { isDanger: true });
+  return {
+    title: 'Remove this directory?',
+    content: [warning],
+    verb: 'Remove',
+    apply,
+    isDanger: true,
+  };
 }
+
+/** @param {string} directory */
+export const removeDirectory = (directory) =>
+  preview(() => removal(directory)).catch((error) => tell(error.message));

@@ -1,19 +1,18 @@
 // Which view an address means, and who one is.
 
-import { key } from './api.js';
+import { key, restartWith } from './api.js';
 import { showBanner } from './banner.js';
 import { showChanges } from './changes.js';
 import { showCluster } from './cluster.js';
 import { blank, button, h, icon, stored } from './dom.js';
-import { forgetMe, home, learnMe, me } from './home.js';
-import { place } from './kept.js';
+import { home, learnMe, me } from './home.js';
 import { showKeys } from './keys.js';
 import { showLocks, showQuotas, showSessions, showUsage } from './lists.js';
 import { showQueues } from './queues.js';
 import { signIn } from './sign-in.js';
 import { showSlow } from './slow.js';
-import { forgetReads } from './stale.js';
 import { showTopics } from './topics.js';
+import { restart, storage, visit } from './visit.js';
 
 /** @type {Record<string, [string, (path: string, signal: AbortSignal) => Promise<HTMLElement>]>} */
 const VIEWS = {
@@ -42,7 +41,7 @@ const nav = /** @type {HTMLElement} */ (document.getElementById('nav'));
 const who = /** @type {HTMLButtonElement} */ (document.getElementById('who'));
 let stop = new AbortController();
 
-let account = new AbortController(); // Ends what runs for whoever is signed in.
+const account = new AbortController(); // Ends when the node asks for a sign-in.
 /** @type {string | null} */
 let shownHash = null;
 
@@ -62,17 +61,6 @@ const ICONS = {
 
 /** @param {string} id */
 const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
-
-/** Start again after signing in or out. */
-function begin() {
-  account.abort();
-  account = new AbortController();
-  element('principal').replaceChildren();
-  forgetMe();
-  forgetReads();
-  showBanner(element('banner'), account.signal);
-  show();
-}
 
 /** Show the principal's name, and the views that it can use. @param {string} current */
 function showAccount(current) {
@@ -95,9 +83,11 @@ function centerCurrent() {
   markOverflow();
 }
 
-const keepScroll = () => sessionStorage.setItem(`dongting-scroll${shownHash}`, `${main.scrollTop}`);
+const keepScroll = () =>
+  shownHash === null || storage.set(`scroll${shownHash}`, `${main.scrollTop}`);
 
 async function show() {
+  if (account.signal.aborted) return;
   stop.abort();
   stop = new AbortController();
   const { signal } = stop;
@@ -131,10 +121,10 @@ async function show() {
     );
   }
   if (signal.aborted) return;
-  if (shownHash !== null) keepScroll();
+  keepScroll();
   shownHash = location.hash;
   main.replaceChildren(content);
-  main.scrollTop = Number(sessionStorage.getItem(`dongting-scroll${shownHash}`));
+  main.scrollTop = Number(storage.get(`scroll${shownHash}`));
   main.removeAttribute('aria-busy');
 }
 
@@ -147,19 +137,19 @@ function markOverflow() {
 nav.addEventListener('scroll', markOverflow);
 new ResizeObserver(centerCurrent).observe(nav);
 key.needed = (refusal) => {
-  if (main.querySelector('form.login') && !main.hasAttribute('aria-busy')) return;
-  stop.abort(); // The view that asked is not shown, or ends. Unsaved edits stay in the tab.
+  if (account.signal.aborted) return;
+  if (key.known() || me.isKnown) {
+    restartWith('refusal', refusal.message);
+    return;
+  }
   account.abort();
-  element('banner').replaceChildren();
-  delete element('banner').dataset.text;
-  main.replaceChildren(signIn(key.known() ? refusal.message : '', begin));
+  main.replaceChildren(signIn(storage.get('refusal') ?? ''));
   main.removeAttribute('aria-busy');
+  storage.remove('refusal');
 };
-who.addEventListener('click', () => {
-  key.forget();
-  place.hasOpened = false;
-  begin();
-});
+visit.addEventListener('abort', () => account.abort());
+account.signal.addEventListener('abort', () => stop.abort());
+who.addEventListener('click', () => restart());
 // The fragment of the address names the view, so this link must not change it.
 document.querySelector('.skip')?.addEventListener('click', (event) => {
   event.preventDefault();
@@ -167,4 +157,5 @@ document.querySelector('.skip')?.addEventListener('click', (event) => {
 });
 window.addEventListener('hashchange', show);
 window.addEventListener('pagehide', keepScroll);
-begin();
+showBanner(element('banner'), account.signal);
+show();

@@ -1,11 +1,15 @@
 // The warning above every view when no further node may fail, or the cluster cannot be reached.
 
-import { get, isOutage, limited } from './api.js';
+import { get, isOutage } from './api.js';
 import { h, icon } from './dom.js';
-import { learnMe, me } from './home.js';
+import { learnMe, me, renewMe } from './home.js';
+import { LATE_MS } from './live.js';
 import { totalOutage } from './overview.js';
+import { sleep } from './visit.js';
 
 const EVERY_MS = 5000;
+const HEARTBEAT_MS = 2000;
+const NO_CONNECTION = ['No connection.', 'What you see may be out of date.', true];
 const TRIANGLE = 'M8 2l6.5 12h-13zM8 6.5v3.5M8 12v.1';
 
 /** The headline, the explanation, and whether data is unavailable; or null. @param {any} overview */
@@ -41,21 +45,43 @@ async function look(signal) {
 }
 
 /** Keep the banner up to date until the signal ends it. @param {HTMLElement} place @param {AbortSignal} signal */
-export async function showBanner(place, signal) {
-  if (signal.aborted) return;
-  const found = await look(limited(signal)).then(warning, (error) =>
-    isOutage(error) ? ['No connection.', 'What you see may be out of date.', true] : null,
-  );
-  if (signal.aborted) return;
-  if (place.dataset.text !== String(found)) {
-    place.dataset.text = String(found);
+export function showBanner(place, signal) {
+  /** @type {any[] | null} */
+  let health = null;
+  let isSilent = false;
+  let shown = 'null';
+
+  function draw() {
+    const found = signal.aborted ? null : isSilent ? NO_CONNECTION : health;
+    if (shown === String(found)) return;
+    shown = String(found);
     place.replaceChildren();
-    if (found) {
-      const [headline, cause, isGrave] = found;
-      const details = h('a', { href: '#/cluster' }, 'Details');
-      const parts = [icon(TRIANGLE), h('strong', {}, headline), h('span', {}, cause), details];
-      place.append(h(isGrave ? 'div.grave' : 'div', {}, parts));
-    }
+    if (!found) return;
+    const [headline, cause, isGrave] = found;
+    const details = h('a', { href: '#/cluster' }, 'Details');
+    const parts = [icon(TRIANGLE), h('strong', {}, headline), h('span', {}, cause), details];
+    place.append(h(isGrave ? 'div.grave' : 'div', {}, parts));
   }
-  setTimeout(showBanner, EVERY_MS, place, signal);
+
+  /** The node answers this by itself. It also ends the visit if the sign-in has ended. */
+  async function beat() {
+    const late = setTimeout(() => {
+      isSilent = true;
+      draw();
+    }, LATE_MS);
+    isSilent = await renewMe(signal).then(() => false, isOutage);
+    clearTimeout(late);
+  }
+
+  async function judge() {
+    if (document.hidden) return;
+    health = await look(signal).then(warning, (error) => (isOutage(error) ? NO_CONNECTION : null));
+  }
+
+  /** @param {() => Promise<void>} step @param {number} ms */
+  async function repeat(step, ms) {
+    for (; !signal.aborted; await sleep(ms)) await step().then(draw);
+  }
+  repeat(beat, HEARTBEAT_MS);
+  repeat(judge, EVERY_MS);
 }

@@ -1,16 +1,17 @@
 // Changes as they happen, below a path.
 
 import { get, watch } from './api.js';
-import { button, h, stored, titled } from './dom.js';
+import { button, h, lines, stored, titled } from './dom.js';
 import { MASK, count, moment, parent, shown, typed } from './format.js';
 import { me, permitted } from './home.js';
 import { link } from './lists.js';
 import { isTypesKey } from './types.js';
+import { isMarker } from './write.js';
 import { namedWriter, writerLabel } from './writers.js';
 
 const KEPT = 500;
 const TEXT_MAX = 200;
-const WATCHES_MAX = 3; // Each takes one of the browser's six connections.
+const WATCHES_MAX = 10;
 const LOG_PAGES_MAX = 10;
 
 let lookups = 0;
@@ -57,18 +58,23 @@ function removal(change, signal) {
   return lastLookup;
 }
 
-/** The lines of one write. @param {any[]} all its changes @param {AbortSignal} signal */
-function lines(all, signal) {
+/** The changes of a write that get a line. @param {any[]} all */
+function listed(all) {
+  const keys = all.filter((change) => !isTypesKey(change.path));
+  return keys.length > 0 ? keys : all;
+}
+
+/** The last lines of one write. @param {any[]} all its changes @param {AbortSignal} signal */
+function entries(all, signal) {
   // A key that moves with its directory keeps its own time and writer.
   const [written] = all
     .filter((change) => !change.removed)
     .sort((a, b) => b.modify_time_ms - a.modify_time_ms);
-  const keys = all.filter((change) => !isTypesKey(change.path));
-  const changes = keys.length > 0 ? keys : all;
+  const changes = listed(all);
   const logged = !written && changes.length > 0 && removal(changes[0], signal);
   return changes.slice(-KEPT).map((change) => {
     const text = (/** @type {any} */ item) =>
-      stored(change.secret || change.previous?.secret ? MASK : brief(item.value));
+      lines(change.secret || change.previous?.secret ? MASK : brief(item.value));
     const who = h('span.who', {}, written ? namedWriter(written.writer) : writerLabel('0'));
     if (logged) {
       logged.then(
@@ -86,7 +92,7 @@ function lines(all, signal) {
         parts,
         who,
       );
-    return keys.length === 0
+    return isTypesKey(change.path)
       ? line(
           'changed',
           link(parent(change.path)),
@@ -106,9 +112,10 @@ function lines(all, signal) {
 export async function showChanges(path, signal) {
   const list = h('ol.changes', { 'aria-label': 'Changes, newest first' });
   const state = h('p.dim', { role: 'status' }, 'Connecting …');
+  const missed = h('p.notice', { role: 'alert', hidden: true });
+  const cut = h('p.notice', { hidden: true });
+  let total = 0;
   let paused = false;
-  /** @type {HTMLElement[]} */
-  let kept = [];
   const wanted = h('input', {
     type: 'search',
     placeholder: 'Filter',
@@ -125,38 +132,66 @@ export async function showChanges(path, signal) {
     items.forEach(fits);
     list.prepend(...items.reverse());
     while (list.children.length > KEPT) list.lastChild?.remove();
+    cut.hidden = total <= KEPT;
+    cut.textContent = `These are the last ${KEPT} of ${count(total)} changes, so ${count(total - KEPT)} are left out. Watch a narrower path to see more.`;
   };
   const pause = button('Pause', () => {
     paused = !paused;
     pause.setAttribute('aria-pressed', String(paused));
     pause.textContent = paused ? 'Resume' : 'Pause';
-    add(kept);
-    kept = [];
+    draw();
   });
   pause.setAttribute('aria-pressed', 'false');
 
-  /** @param {string} event @param {any} data */
-  function onEvent(event, data) {
-    if (event === 'ready') state.textContent = 'Waiting for changes.';
-    if (event === 'away' || event === 'ended') {
-      state.textContent = `${data.detail || data.text}${event === 'away' ? ' Reconnecting; the watch will resume where it stopped.' : ''}`;
+  /** Why a subtree is not followed at the moment. @type {Map<string, string>} */
+  const problems = new Map();
+  /** @type {HTMLElement[]} */
+  let kept = [];
+  let waiting = 0;
+
+  /** @param {any[]} changes of several writes */
+  function take(changes) {
+    const writes = [...Map.groupBy(changes, (change) => change.event).values()];
+    const number = writes.reduce((sum, all) => sum + listed(all).length, 0);
+    total += number;
+    waiting += number;
+    kept = [...kept, ...writes.slice(-KEPT).flatMap((all) => entries(all, signal))].slice(-KEPT);
+  }
+
+  function draw() {
+    if (!paused && waiting > 0) {
+      add(kept);
+      [kept, waiting] = [[], 0];
     }
-    if (event === 'missed') {
-      state.textContent = 'Changes arrived too quickly, so some are not shown.';
-    }
-    if (event === 'end') state.textContent = 'Waiting for changes.';
-    if (event !== 'change') return;
-    const items = lines(data.changes, signal);
-    if (paused) {
-      kept = [...kept, ...items].slice(-KEPT);
-      state.textContent = `Paused. Changes waiting: ${count(kept.length)}.`;
+    const usual = paused
+      ? `Paused. Changes waiting: ${count(waiting)}.`
+      : total > 0
+        ? ''
+        : 'Waiting for changes.';
+    const text = [...new Set(problems.values())].join(' ') || usual;
+    if (state.textContent !== text) state.textContent = text;
+    state.className = problems.size > 0 ? 'notice' : 'dim';
+  }
+
+  /** @param {string} top @param {string} event @param {any} data */
+  function onEvent(top, event, data) {
+    problems.delete(top);
+    if (event === 'changes') {
+      take(data.filter((/** @type {any} */ change) => !isMarker(change.path)));
+    } else if (event === 'missed') {
+      missed.textContent = `Some changes before ${moment(Date.now())} are left out, because the node no longer had them.`;
+      missed.hidden = false;
     } else {
-      state.textContent = '';
-      add(items);
+      const outlook =
+        event === 'away' ? ' Reconnecting; the watch will resume where it stopped.' : '';
+      problems.set(top, `${top && `${shown(top)}: `}${data.message}${outlook}`);
     }
+    draw();
   }
   const tops = permitted('watch', path);
-  for (const top of tops.slice(0, WATCHES_MAX)) watch(`${top}?previous`, signal, onEvent);
+  for (const top of tops.slice(0, WATCHES_MAX)) {
+    watch(`${top}?previous`, signal, (event, data) => onEvent(top, event, data));
+  }
   const others = tops
     .slice(WATCHES_MAX)
     .map((top) => [' ', h('a', { href: `#/watch/${top}` }, stored(shown(top)))]);
@@ -178,6 +213,8 @@ export async function showChanges(path, signal) {
     others.length > 0 &&
       h('p.notice', {}, 'These subtrees are not included. Watch them one at a time:', others),
     state,
+    missed,
+    cut,
     list,
   );
 }

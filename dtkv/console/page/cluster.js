@@ -1,59 +1,62 @@
 // Nodes and groups, asked again and again; members and leaders changed, the dry run first.
 
-import { get, limited, post } from './api.js';
-import { ask as dialog, button, closing, h, table, tell } from './dom.js';
+import { get, post } from './api.js';
+import { ask as dialog, button, h, table, tell } from './dom.js';
 import { figures } from './figures.js';
+import { form, outdated, preview } from './form.js';
 import { count } from './format.js';
 import { me } from './home.js';
-import { groupTable, nodeTable, planTable, unknownVerdict, verdict } from './overview.js';
-
-const EVERY_MS = 2000;
+import { live } from './live.js';
+import { groupTable, isFailed, nodeTable, planTable, unknownVerdict, verdict } from './overview.js';
+import { write } from './write.js';
 
 /** @param {any} value a number, null, or a list of nodes */
 const summary = (value) => (Array.isArray(value) ? value.join(', ') || 'none' : String(value));
 
+/** @type {Record<string, string>} */
+const ROWS = {
+  leader: 'leader',
+  voters: 'voters',
+  observers: 'observers',
+  tolerates: 'failures tolerated if all are healthy',
+  spare: 'may still fail',
+};
+
+/** @param {any} plan */
+const effect = ({ before, after }) => JSON.stringify([before.voters, before.observers, after]);
+
 /**
- * Show what a change would do, and do it when it is confirmed.
+ * Show what a change would do, and do it when it is confirmed. The node's dry run makes the checks of dtctl.
  * @param {string} title
  * @param {string} route
  * @param {any} change
  */
-async function propose(title, route, change) {
-  let plan;
-  try {
-    plan = await post(route, { ...change, dry_run: true });
-  } catch (error) {
-    tell(/** @type {Error} */ (error).message);
-    return;
-  }
-  const cells = (/** @type {string} */ name) => {
-    const [before, after] = [summary(plan.before[name]), summary(plan.after[name])];
-    const what = name === 'tolerates' ? 'failures tolerated' : name;
-    return [what, before, before === after ? after : h('strong', {}, after)];
-  };
-  dialog(title, (close) => {
-    const wrong = h('p.error', { role: 'alert' });
-    const apply = async () => {
-      go.disabled = true;
-      wrong.textContent = '';
-      try {
-        const done = await post(route, change);
-        close();
-        tell(done.note ?? 'Done.');
-      } catch (error) {
-        wrong.textContent = /** @type {Error} */ (error).message;
-        go.disabled = false;
-      }
+const propose = (title, route, change) =>
+  preview(async () => {
+    const dryRun = () => post(route, { ...change, dry_run: true });
+    const plan = await dryRun();
+    const { before, after } = plan;
+    if (change.do === 'add' && [...before.voters, ...before.observers].includes(change.node)) {
+      throw new Error(
+        `Node ${change.node} is already a member of group ${change.group}. Give the new node an id of its own.`,
+      );
+    }
+    if (after.spare < 0) throw new Error(`This is not possible: ${plan.warning}.`);
+    const cells = (/** @type {string} */ name) => {
+      const [was, is] = [summary(before[name]), summary(after[name])];
+      return [ROWS[name], was, was === is ? is : h('strong', {}, is)];
     };
-    const go = button('Apply', apply, '.main');
-    return [
-      table(['', 'Before', 'After'], ['leader', 'voters', 'observers', 'tolerates'], cells),
-      plan.note && h('p.notice', {}, plan.note),
-      wrong,
-      closing(close, 'Cancel', go),
+    const notes = [plan.warning, plan.note].filter(Boolean);
+    const content = [
+      table(['', 'Before', 'After'], Object.keys(ROWS), cells),
+      notes.map((note) => h('p.notice', {}, `${note[0].toUpperCase()}${note.slice(1)}.`)),
     ];
+    const apply = async () => {
+      if (effect(await dryRun()) !== effect(plan)) throw outdated();
+      tell((await write('POST', route, { json: change })).note ?? 'Done.');
+    };
+    return { title, content, verb: 'Apply', apply, isDanger: after.spare < before.spare };
   });
-}
 
 /** @param {any} group @param {any} member */
 function actions(group, member) {
@@ -74,7 +77,7 @@ function actions(group, member) {
             group: group.group,
             node: member.id,
             ...change,
-          });
+          }).catch((error) => tell(error.message));
         }),
       );
       return [h('div.choices', {}, buttons), h('div.buttons', {}, button('Cancel', close))];
@@ -84,41 +87,28 @@ function actions(group, member) {
 
 /** @param {any} group */
 function add(group) {
-  dialog(`Add a node to group ${group.group}`, (close) => {
-    const field = (/** @type {string} */ text, /** @type {any} */ properties) => {
-      const input = h('input', { required: true, ...properties });
-      return { input, label: h('label', {}, text, input) };
-    };
-    const id = field('Node id', { type: 'number', min: 1, autofocus: true });
-    const peer = field('Peer endpoint (for other nodes)', { placeholder: 'tcp://10.0.0.4:9331' });
-    const service = field('Client endpoint', { placeholder: 'tcp://10.0.0.4:9332' });
-    const submit = (/** @type {Event} */ event) => {
-      event.preventDefault();
-      close();
-      propose(`Add node ${id.input.value}`, 'cluster/members', {
-        group: group.group,
-        do: 'add',
-        node: Number(id.input.value),
-        peer: peer.input.value.trim(),
-        service: service.input.value.trim(),
-      });
-    };
-    return [
-      h(
-        'p.dim',
-        {},
-        'Start the new node first, with "join = yes" and the current nodes in "members". It joins as an observer and is promoted to voter automatically when it has caught up.',
-      ),
-      h(
-        'form',
-        { onsubmit: submit },
-        id.label,
-        peer.label,
-        service.label,
-        h('div.buttons', {}, h('button.main', {}, 'Continue'), button('Cancel', close)),
-      ),
-    ];
-  });
+  const id = h('input', { required: true, type: 'number', min: 1 });
+  const peer = h('input', { required: true, placeholder: 'tcp://10.0.0.4:9331' });
+  const service = h('input', { required: true, placeholder: 'tcp://10.0.0.4:9332' });
+  const fields = [
+    h(
+      'p.dim',
+      {},
+      'Start the new node first, with "join = yes" and the current nodes in "members". It joins as an observer and is promoted to voter automatically when it has caught up.',
+    ),
+    h('label', {}, 'Node id', id),
+    h('label', {}, 'Peer endpoint (for other nodes)', peer),
+    h('label', {}, 'Client endpoint', service),
+  ];
+  form(`Add a node to group ${group.group}`, fields, 'Continue', () =>
+    propose(`Add node ${id.value}`, 'cluster/members', {
+      group: group.group,
+      do: 'add',
+      node: Number(id.value),
+      peer: peer.value.trim(),
+      service: service.value.trim(),
+    }),
+  );
 }
 
 /** Members whose states differ at one index. @param {any} group */
@@ -193,24 +183,36 @@ function details(cluster) {
         ]),
       ),
     ),
+    cluster.groups_there > cluster.groups.length &&
+      h(
+        'p.dim',
+        {},
+        `This node has ${count(cluster.groups_there)} groups. To see the members of another one, choose it in the table of groups.`,
+      ),
   ];
 }
 
-/** @param {any} overview @param {any} cluster each an answer, or the Error that came instead; no overview without `operate` @param {HTMLElement} graphs */
-function draw(overview, cluster, graphs) {
+/**
+ * @param {any[]} answers the overview, which needs `operate`, and the cluster's status; or the Error that came instead
+ * @param {boolean} isOld @param {HTMLElement} graphs
+ */
+function draw([overview, cluster], isOld, graphs) {
   /** @type {any[]} */
   const nodes = cluster.nodes ?? [];
   const statuses = new Map(nodes.map((node) => [node.id, node]));
+  const hasFailure = overview.nodes?.some(isFailed);
   return [
-    h('h1', {}, `Cluster ${overview?.cluster_id ?? cluster.cluster_id ?? ''}`),
     !overview &&
       h('p.dim', {}, 'The overview of all nodes and groups needs the permission operate.'),
     overview instanceof Error
       ? unknownVerdict(overview.message)
       : overview && [
-          verdict(overview),
-          graphs,
+          isOld && overview.health.verdict === 'healthy'
+            ? unknownVerdict('The answer is late, so the tables below may be out of date.')
+            : verdict(overview),
+          !hasFailure && graphs,
           nodeTable(overview, statuses),
+          hasFailure && graphs,
           planTable(overview),
           groupTable(overview),
         ],
@@ -221,46 +223,33 @@ function draw(overview, cluster, graphs) {
           `The members of groups cannot be shown: ${cluster.message}`,
         )
       : details(cluster),
-  ].flat(2);
+  ];
 }
 
 /** @param {string} path the id of the group whose members are shown, or empty @param {AbortSignal} signal */
 export async function showCluster(path, signal) {
-  const view = h('div.cluster');
   const members = /^\d+$/.test(path) ? `cluster?group=${path}` : 'cluster';
   const graphs = figures(signal);
-  let last = '';
-  let asking = false;
-  const refresh = async () => {
-    asking = true;
-    // A node that hangs must not leave an old verdict on the page.
-    const limit = limited(signal);
-    const silence = new Error('This node is not responding. Open the console of another node.');
+  /** @type {string | undefined} */
+  let id;
+  const load = async () => {
     const answers = await Promise.all(
       [me.operate && 'cluster/overview', members].map(
-        (route) => route && get(route, limit).catch((error) => (limit.aborted ? silence : error)),
+        (route) => route && get(route, signal).catch((error) => error),
       ),
     );
-    asking = false;
-    if (signal.aborted) return;
-    if (!last && answers.every((answer) => !answer || answer instanceof Error)) {
-      throw answers[0] || answers[1];
-    }
-    const text = JSON.stringify(answers.map((answer) => answer.message ?? answer));
-    // Redraw only after a change, so that buttons do not move under the pointer.
-    if (text !== last) {
-      const controls = () => [...view.querySelectorAll('a, button')];
-      const at = controls().indexOf(document.activeElement);
-      view.replaceChildren(...draw(answers[0], answers[1], graphs).filter(Boolean));
-      controls()[at]?.focus({ preventScroll: true });
-    }
-    last = text;
+    id ??= answers[0].cluster_id ?? answers[1].cluster_id;
+    if (id === undefined) throw answers[0] || answers[1];
+    return answers;
   };
-  await refresh();
-  if (signal.aborted) return view;
+  const { parts } = await live(
+    load,
+    null,
+    (answers, isOld) => draw(answers, isOld, graphs),
+    signal,
+  );
+  const view = h('div.cluster', {}, h('h1', {}, `Cluster ${id}`), parts);
   // The view is in the page only after this function has returned.
   if (path) setTimeout(() => view.querySelector('section')?.scrollIntoView({ block: 'center' }));
-  const timer = setInterval(() => document.hidden || asking || refresh(), EVERY_MS);
-  signal.addEventListener('abort', () => clearInterval(timer));
   return view;
 }

@@ -1,6 +1,6 @@
 // The panel of a directory: what it is, and what can be done with all of it.
 
-import { moveOrCopy, removeDirectory, setTtl } from './actions.js';
+import { createDirectory, moveOrCopy, removeDirectory, setTtl } from './actions.js';
 import { contents } from './contents.js';
 import { badge, button, h } from './dom.js';
 import { markSecret } from './form.js';
@@ -52,6 +52,7 @@ export async function showDirectory(panel, path, signal) {
       tools,
       !topicOf(node) &&
         !isDenied && [
+          button('New directory', () => createDirectory(path)),
           button('Import', () => importFile(path)),
           !isGone && button('Export', () => exportDirectory(path)),
           button('History', () => showHistory(path, refresh)),

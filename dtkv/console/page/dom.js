@@ -74,7 +74,11 @@ export const terms = (pairs) =>
 /** A text of the store, kept apart from what stands around it whatever its direction. @param {string} text */
 export const stored = (text) => h('bdi', {}, visible(text));
 
-/** Tell something that needs no answer, in the corner. @param {string} text @param {any} [action] a button, perhaps */
+/** The same for prose and values, whose lines are shown as lines. @param {string} text */
+export const lines = (text) =>
+  h('bdi.lines', {}, text.replaceAll('\r\n', '\n').replace(/[^\n\t]+/g, visible));
+
+/** Tell something that needs no answer, in the corner. Returns what takes it back. @param {string} text @param {any} [action] a button, perhaps */
 export function tell(text, action) {
   const place = /** @type {HTMLElement} */ (document.getElementById('toasts'));
   const note = h('p', {}, text, action);
@@ -82,6 +86,7 @@ export function tell(text, action) {
   if (action) action.addEventListener('click', end);
   place.replaceChildren(note);
   setTimeout(end, action ? 15000 : 5000);
+  return end;
 }
 
 /**

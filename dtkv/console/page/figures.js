@@ -1,19 +1,17 @@
 // The graphs of the whole cluster: requests, latency, memory and keys. The nodes keep their last hour.
 
-import { get, limited } from './api.js';
+import { get } from './api.js';
 import { chart } from './chart.js';
 import { h } from './dom.js';
 import { moment, rounded, size } from './format.js';
 import { withGaps } from './graph.js';
 import { me } from './home.js';
-import { forgetOnSignIn } from './stale.js';
 
 const EVERY_MS = 5000; // A node makes a new report no sooner.
 const LATE_MS = 30000;
 
 /** The last answer, which is drawn while the next one is on its way. @type {Map<'answer', any>} */
 const last = new Map();
-forgetOnSignIn(last);
 
 /** @param {number | null} us */
 const inMs = (us) => us && us / 1000;
@@ -81,7 +79,7 @@ export function figures(signal) {
   async function repeat() {
     if (signal.aborted) return;
     try {
-      if (!document.hidden) draw(await get('cluster/figures?past', limited(signal)));
+      if (!document.hidden) draw(await get('cluster/figures?past', signal));
     } catch (/** @type {any} */ error) {
       if (signal.aborted) return;
       boxes.hidden = error.status === 403;

@@ -1,24 +1,30 @@
 // Dialogs that ask before a write, and show why it failed.
 
-import { send } from './api.js';
-import { ask as dialog, button, h, stored } from './dom.js';
+import { ask as dialog, button, h, stored, tell } from './dom.js';
 import { showDiff } from './diff.js';
 import { count, parent, shown } from './format.js';
 import { expireListings } from './listing.js';
 import { TYPES, isTypesKey } from './types.js';
+import { withdrawWrites, write } from './write.js';
+
+const WAITING_MS = 2000;
+const WAITING =
+  'There is no answer yet. If you close this dialog, the page tries to withdraw the write, and tells you the outcome.';
 
 /** Why a write failed. @param {any} error */
 export function reason(error) {
-  if (error.status === 412) {
-    return 'Another client has changed this in the meantime. Check its current state first.';
-  }
-  return error.unknown
-    ? `It is not known whether the write took effect: ${error.message}`
+  if (error.unknown) return `It is not known whether the write took effect: ${error.message}`;
+  return error.status === 412
+    ? 'Another client has changed this in the meantime. Check its current state first.'
     : error.message;
 }
 
+/** @param {unknown} error */
+export const complain = (error) => void tell(reason(error));
+
 /**
  * A dialog with a form. It closes when `submit` is done, and stays to show the error if that throws.
+ * Closing it earlier withdraws its write.
  * @param {string} title
  * @param {any[]} content
  * @param {string} verb the main button's text
@@ -34,37 +40,78 @@ export function form(
   { cancel = 'Cancel', isDanger = false, others = [] } = {},
 ) {
   const wrong = h('p.error', { role: 'alert' });
+  const waiting = h('div', { role: 'status' });
   const main = h(isDanger ? 'button.danger' : 'button.main', {}, verb);
+  let running = Promise.resolve();
   const box = dialog(title, (close) => {
     const back = button(cancel, close);
-    const onsubmit = async (/** @type {Event} */ event) => {
-      event.preventDefault();
+    const run = async () => {
       main.disabled = true;
       wrong.textContent = '';
+      const late = setTimeout(() => waiting.append(h('p.notice', {}, WAITING)), WAITING_MS);
       try {
         await submit();
+        if (!box.open && !document.querySelector('#toasts p, dialog')) {
+          tell('This was done before you cancelled.');
+        }
         close();
       } catch (error) {
-        wrong.textContent = reason(error);
+        if (box.open) wrong.textContent = reason(error);
+        else complain(error);
       }
+      clearTimeout(late);
+      waiting.replaceChildren();
       main.disabled = false;
       expireListings();
+    };
+    const onsubmit = (/** @type {Event} */ event) => {
+      event.preventDefault();
+      running = run();
     };
     const element = h(
       'form',
       { onsubmit },
       content,
+      waiting,
       wrong,
       h('div.buttons', {}, others, back, main),
     );
     (element.querySelector('input, select') ?? (isDanger ? back : main)).autofocus = true;
     return [element];
   });
+  box.addEventListener('close', () => main.disabled && withdrawWrites(running));
   box.classList.toggle(
     'wide',
     content.some((part) => part?.matches?.('.compared')),
   );
   return box;
+}
+
+/** What `apply` throws if it finds by itself that its preview is out of date. */
+export const outdated = () => Object.assign(new Error('This has changed.'), { status: 412 });
+
+/**
+ * Show what a write would do, and make it when that is confirmed. `apply` must have a condition on what was shown.
+ * If that is false (412), a new preview follows.
+ * @typedef {{ title: string, content: any[], verb: string, apply: () => Promise<unknown>, cancel?: string, isDanger?: boolean }} Preview
+ * @param {() => Promise<Preview | void> | Preview} look
+ */
+export async function preview(look, isAgain = false) {
+  const found = await look();
+  if (!found) return;
+  const again =
+    isAgain &&
+    h(
+      'p.notice',
+      { role: 'alert' },
+      'This has changed since the last preview, so nothing was done. Check it again.',
+    );
+  const submit = () =>
+    found.apply().catch((error) => {
+      if (error.status !== 412 || error.unknown) throw error;
+      return preview(look, true);
+    });
+  form(found.title, [again, ...found.content], found.verb, submit, found);
 }
 
 /** The difference between two values, each of which may be absent. @param {any} before @param {any} after */
@@ -117,7 +164,9 @@ export function markSecret(path, secret, done) {
     : 'The values will be shown again, also earlier ones, unless another mark covers them.';
   const verb = secret ? 'Mark as secret' : 'Remove the mark';
   form(`${verb}?`, [h('p', {}, advice), h('label', {}, 'Applies to', target)], verb, async () => {
-    const answer = await send('POST', `keys/${target.value}`, { do: 'set_secret', secret });
+    const answer = await write('POST', `keys/${target.value}`, {
+      json: { do: 'set_secret', secret },
+    });
     await done();
     const warning = answer.headers.get('Dongting-Warning');
     if (warning) throw new Error(warning);
@@ -144,10 +193,10 @@ function typesNote(hidden, visible) {
   );
 }
 
-/** The changes of a write or a dry run (docs/reference/HTTP.md). @param {any} write */
-export function changeList(write) {
+/** The changes of a write or a dry run (docs/reference/HTTP.md). @param {any} plan */
+export function changeList(plan) {
   /** @type {any[]} */
-  const all = write.changes;
+  const all = plan.changes;
   const hidden = all.filter((change) => isTypesKey(change.path));
   const visible = all.filter((change) => !isTypesKey(change.path));
   const without = (/** @type {number} */ total, /** @type {string} */ kind) =>
@@ -193,16 +242,16 @@ export function changeList(write) {
   return h(
     'div.compared',
     {},
-    write.created !== undefined &&
+    plan.created !== undefined &&
       h(
         'p',
         {},
-        `${without(write.created, 'create')} to create, ${without(write.changed, 'change')} to change, ${without(write.removed, 'remove')} to remove.`,
+        `${without(plan.created, 'create')} to create, ${without(plan.changed, 'change')} to change, ${without(plan.removed, 'remove')} to remove.`,
       ),
-    write.notes?.map((/** @type {string} */ note) => h('p.notice', {}, note)),
+    plan.notes?.map((/** @type {string} */ note) => h('p.notice', {}, note)),
     visible.map(entry),
     typesNote(hidden, visible),
-    write.more && h('p.notice', {}, 'There are more changes than are shown here.'),
-    write.complete === false && h('p.notice', {}, 'Some changes are left out.'),
+    plan.more && h('p.notice', {}, 'There are more changes than are shown here.'),
+    plan.complete === false && h('p.notice', {}, 'Some changes are left out.'),
   );
 }

@@ -1,10 +1,11 @@
 // The past of a key or directory: its kept versions with undo and revert, or else the node's short history.
 
 import { get, post } from './api.js';
-import { ask as dialog, button, closing, h, stored, tell } from './dom.js';
-import { changeList, compare, form, masked } from './form.js';
-import { count, moment, quoted, size, topicOf } from './format.js';
+import { ask as dialog, button, closing, h, lines, stored, tell } from './dom.js';
+import { changeList, compare, form, masked, preview } from './form.js';
+import { canonical, count, moment, quoted, shown, size, topicOf } from './format.js';
 import { isTypesKey } from './types.js';
+import { write } from './write.js';
 
 /** @typedef {{ title: string, line: any, draw: () => any[] }} Version */
 
@@ -119,35 +120,47 @@ function report(said, answer) {
   ]);
 }
 
-/** Show what going back would change, and then do it. @param {string} path @param {Request} request @param {() => unknown} done */
-async function goBack(path, request, done) {
+/** Show what going back would change, and then do just that. @param {string} path @param {Request} request @param {() => unknown} done */
+function goBack(path, request, done) {
+  const message = h('input', { maxLength: 1024, placeholder: 'Optional' });
+  return preview(() => wayBack(path, request, message, done));
+}
+
+/** @param {string} path @param {Request} request @param {HTMLInputElement} message @param {() => unknown} done */
+async function wayBack(path, request, message, done) {
   const plan = await dryRun(path, request);
   if (plan.changes.length === 0) {
     throw new Error(['This would change nothing.', ...plan.notes].join(' '));
   }
   const warning = plan.removed > 0 && moveWarning(request);
-  const message = h('input', { maxLength: 1024, placeholder: 'Optional' });
   const [title, verb, said] =
     request.do === 'undo'
       ? [`Undo the write at index ${count(request.index)}?`, 'Undo', 'Undone.']
       : [`Revert to the state after index ${count(request.index)}?`, 'Revert', 'Reverted.'];
-  form(
-    title,
-    [
-      h('label', {}, 'Message for the log', message),
-      warning && h('p.notice', {}, warning),
-      changeList(plan),
-    ].filter(Boolean),
-    verb,
-    async () => {
-      const answer = await post(logRoute(path), {
-        ...request,
-        message: message.value || undefined,
-      });
-      done();
-      report(said, answer);
-    },
-  );
+  const content = [
+    h('label', {}, 'Message for the log', message),
+    warning && h('p.notice', {}, warning),
+    changeList(plan),
+  ];
+  const apply = async () => {
+    const json = { ...request, expect: plan.token, message: message.value || undefined };
+    const answer = await write('POST', logRoute(path), { json });
+    done();
+    report(said, answer.repeated ? plan : answer);
+  };
+  return { title, content, verb, apply };
+}
+
+/**
+ * Bring back a removed key with its type and its place among the names. False: a revert cannot do just that.
+ * @param {string} path @param {number} index at which the key was there
+ */
+export async function bringBack(path, index) {
+  const plan = await dryRun(path, { do: 'revert', index }).catch(() => null);
+  const own = plan?.changes.find((/** @type {any} */ each) => canonical(each.path) === path);
+  if (!plan?.complete || own?.change !== 'create' || plan.removed > 0) return false;
+  await write('POST', logRoute(path), { json: { do: 'revert', index, expect: plan.token } });
+  return true;
 }
 
 /**
@@ -170,17 +183,43 @@ async function tryGoingBack(place, path, request, done) {
   }
 }
 
+/** @typedef {{ path: string, before?: number, origin?: Cursor }} Cursor `origin` is where the path was moved from */
+
+/**
+ * A page of a log. Where the log of a renamed path ends, that of its earlier path follows.
+ * @param {Cursor} cursor @param {boolean} reveals
+ * @returns {Promise<{ kept: boolean, items: any[], next?: Cursor }>}
+ */
+async function readLog({ path, before, origin }, reveals) {
+  const page = await get(`log/${path}?reveal=${reveals}${before ? `&before=${before}` : ''}`);
+  for (const item of page.items) {
+    item.path = path;
+    const own = item.changes.find(
+      (/** @type {any} */ each) => canonical(each.path).replace(/\/$/, '') === canonical(path),
+    );
+    if (own?.moved_from) origin ??= { path: own.moved_from, before: item.index };
+  }
+  if (page.next !== null || !origin) {
+    return { ...page, next: page.next === null ? undefined : { path, before: page.next, origin } };
+  }
+  // After a failure, the button for older writes tries again, and says why.
+  const earlier = await readLog(origin, reveals).catch(() => ({ items: [], next: origin }));
+  return { kept: page.kept, items: [...page.items, ...earlier.items], next: earlier.next };
+}
+
 /**
  * @param {string} path @param {any} first the first page of the log @param {() => unknown} done
  * @param {(() => unknown) | null} reveal null if secret values are shown already
  */
 function showLog(path, first, done, reveal) {
   let { next } = first;
-  /** @param {any} write @returns {Version} */
-  const version = (write) => ({
-    title: moment(write.time_ms),
+  /** @param {any} item a write @returns {Version} */
+  const version = (item) => ({
+    title: moment(item.time_ms),
     line: stored(
-      [writer(write), `index ${count(write.index)}`, write.message].filter(Boolean).join(' · '),
+      [writer(item), `index ${count(item.index)}`, item.message?.split('\n')[0]]
+        .filter(Boolean)
+        .join(' · '),
     ),
     draw() {
       const wrong = h('div');
@@ -189,20 +228,24 @@ function showLog(path, first, done, reveal) {
         done();
       };
       const back = (/** @type {'undo' | 'revert'} */ what) => () =>
-        tryGoingBack(wrong, path, { do: what, index: write.index }, finish);
+        tryGoingBack(wrong, path, { do: what, index: item.index }, finish);
       return [
         h(
           'div.tools',
           {},
-          button('Undo this write', back('undo')),
-          button('Revert to this state', back('revert')),
+          item.path === path
+            ? [
+                button('Undo this write', back('undo')),
+                button('Revert to this state', back('revert')),
+              ]
+            : h('span.dim', {}, 'At that time, the path was ', stored(shown(item.path)), '.'),
           reveal &&
-            write.changes.some((/** @type {any} */ change) => change.secret) &&
+            item.changes.some((/** @type {any} */ change) => change.secret) &&
             revealButton(() => view.close(), reveal),
         ),
         wrong,
-        write.message && h('p', {}, stored(write.message)),
-        changeList(write),
+        item.message && h('p', {}, lines(item.message)),
+        changeList(item),
       ];
     },
   });
@@ -211,10 +254,10 @@ function showLog(path, first, done, reveal) {
     async () => {
       older.disabled = true;
       try {
-        const page = await get(`log/${path}?before=${next}${reveal ? '' : '&reveal'}`);
+        const page = await readLog(next, !reveal);
         view.add(page.items.map(version));
         ({ next } = page);
-        older.hidden = next === null;
+        older.hidden = !next;
       } catch (error) {
         older.after(h('p.error', { role: 'alert' }, /** @type {Error} */ (error).message));
       }
@@ -222,14 +265,14 @@ function showLog(path, first, done, reveal) {
     },
     '.quiet',
   );
-  older.hidden = next === null;
+  older.hidden = !next;
   const view = browse(first.items.map(version), older);
 }
 
 /**
  * Bring back a version from the short history. Only a revert brings back its type too. A revert leaves temporary
  * keys alone and may be refused, so writing the value remains as a second way.
- * @param {string} path @param {any} item @param {() => unknown} done @param {(value: any) => unknown} restore
+ * @param {string} path @param {any} item @param {() => unknown} done @param {(item: any) => unknown} restore
  */
 async function restoreVersion(path, item, done, restore) {
   try {
@@ -246,7 +289,7 @@ async function restoreVersion(path, item, done, restore) {
         const items = item.value ? [item] : (await get(`history/${path}?reveal`)).items;
         const found = items.find((/** @type {any} */ each) => each.index === item.index);
         if (!found) throw new Error('This version is no longer in the history.');
-        return restore(found.value);
+        return restore(found);
       },
     );
   }
@@ -297,14 +340,14 @@ function showShortHistory(history, restore, reveal) {
 /**
  * @param {string} path of a key or a directory
  * @param {() => unknown} done called after an undo or a revert
- * @param {(value: any) => unknown} [restore] writes an old value of the key
+ * @param {(item: any) => unknown} [restore] writes an old version of the key
  * @param {boolean} [reveals] show secret values
  */
 export async function showHistory(path, done, restore, reveals = false) {
   const reveal = reveals ? null : () => showHistory(path, done, restore, true);
   const bare = path.replace(/\/$/, '');
   try {
-    const log = await get(`log/${bare}${reveals ? '?reveal' : ''}`);
+    const log = await readLog({ path: bare }, reveals);
     if (log.items.length > 0) showLog(bare, log, done, reveal);
     else if (path && path === bare) {
       showShortHistory(
@@ -327,7 +370,7 @@ export async function showHistory(path, done, restore, reveals = false) {
           {},
           'This directory keeps no versions. To keep them from now on, run ',
           command,
-          '.',
+          '. If it had another name, look in the History of that path.',
         ),
       );
     }

@@ -1,12 +1,13 @@
 // The signed-in principal and the subtrees in which it has permissions. The node still checks every request.
 
-import { get } from './api.js';
+import { get, isOutage } from './api.js';
 import { canonical, inOrder } from './format.js';
+import { restartWithDrafts } from './kept.js';
 
 const PATIENCE_MS = 2000;
 const ITEMS_MAX = 10000;
 
-/** @typedef {'list' | 'read' | 'watch'} Right */
+/** @typedef {'list' | 'read' | 'watch' | 'write'} Right */
 /** @typedef {{ principal: string | null, writer: string | null, operate: boolean } & Record<Right, string[]>} Account */
 
 /** @type {Account} */
@@ -17,27 +18,41 @@ const UNKNOWN = {
   list: [''],
   read: [''],
   watch: [''],
+  write: [],
 };
 
 export const me = { ...UNKNOWN, isKnown: false };
 
-export const forgetMe = () => Object.assign(me, UNKNOWN, { isKnown: false });
+/** Ask the node. What the page shows may be no longer permitted, so a loss of permissions ends the visit. @param {AbortSignal} signal */
+export async function renewMe(signal) {
+  const found = await get('self?write', signal);
+  const old = { ...me };
+  for (const right of ['list', 'read', 'watch', 'write']) {
+    found[right] = found[right].map(canonical);
+  }
+  Object.assign(me, found, { isKnown: true });
+  const hasLost = (/** @type {Right} */ right) => old[right].some((top) => !may(right, top));
+  if (
+    old.isKnown &&
+    (hasLost('list') || hasLost('read') || hasLost('watch') || old.operate > me.operate)
+  ) {
+    restartWithDrafts((path) => may('read', path));
+  }
+}
 
 /** Ask the node, unless it has answered before. @param {AbortSignal} signal */
 export async function learnMe(signal) {
   if (me.isKnown) return;
   const stop = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)]);
-  const found = await get('self', stop).catch(() => null); // The view shows what is wrong.
-  if (!found) return;
-  for (const right of ['list', 'read', 'watch']) found[right] = found[right].map(canonical);
-  Object.assign(me, found, { isKnown: true });
+  await renewMe(stop).catch(() => {}); // The view shows what is wrong.
 }
 
 /** The principal's name if this is its id. The node names writers only to those who may list all principals. @param {string} id */
 export const ownName = (id) => (id === me.writer ? me.principal : null);
 
 /** @param {string} path @param {string} top */
-const isWithin = (path, top) => top === '' || `${path}/`.startsWith(top.replace(/\/?$/, '/'));
+export const isWithin = (path, top) =>
+  top === '' || `${path}/`.startsWith(top.replace(/\/?$/, '/'));
 
 /** @param {Right} right @param {string} path */
 export const may = (right, path) => me[right].some((top) => isWithin(path, top));
@@ -76,6 +91,9 @@ export async function listAll(kind, right, path, signal, query = '') {
       if (isCut) break;
       const url = `${kind}${top}?limit=1000${query}${after && `&after=${after}`}`;
       const page = await get(url, signal).catch((error) => {
+        if (isOutage(error) && error.status !== 0 && top !== path) {
+          return { items: [], left_out: [{ path: top, error: error.name }] };
+        }
         if (error.status !== 404 || !me[right].includes(top)) throw error;
         return { items: [] }; // A team's directory may not exist yet.
       });

@@ -1,21 +1,26 @@
-// What the Keys view keeps until the tab is closed: unsaved edits, the search and the state of the tree.
+// What the Keys view keeps until its user signs out: unsaved edits, the search and the state of the tree.
 
-const DRAFT = 'dongting-draft:';
-const PLACE = 'dongting-tree';
+import { restart, storage, visit } from './visit.js';
 
-/** @typedef {{ text: string, index: number }} Draft an edit, and the index of the value that it began with */
+const DRAFT = 'draft:';
+const PLACE = 'tree';
+
+/**
+ * An edit, and the index of the value that it began with. It has the key's mark and type, in case the key goes.
+ * @typedef {{ text: string, index: number, secret?: boolean, type?: string }} Draft
+ */
 
 /** Drafts for which the browser's storage had no room. @type {Map<string, Draft>} */
 const unstored = new Map();
 
 export const drafts = {
   /** @param {string} path @returns {Draft | null} */
-  get: (path) => unstored.get(path) ?? JSON.parse(sessionStorage.getItem(DRAFT + path) ?? 'null'),
+  get: (path) => unstored.get(path) ?? JSON.parse(storage.get(DRAFT + path) ?? 'null'),
   /** @param {string} path @param {Draft} draft */
   set(path, draft) {
     drafts.drop(path);
     try {
-      sessionStorage.setItem(DRAFT + path, JSON.stringify(draft));
+      storage.set(DRAFT + path, JSON.stringify(draft));
     } catch {
       unstored.set(path, draft);
     }
@@ -23,15 +28,20 @@ export const drafts = {
   /** @param {string} path */
   drop(path) {
     unstored.delete(path);
-    sessionStorage.removeItem(DRAFT + path);
+    storage.remove(DRAFT + path);
   },
   paths: () => [
     ...unstored.keys(),
-    ...Object.keys(sessionStorage)
+    ...storage
+      .names()
       .filter((name) => name.startsWith(DRAFT))
       .map((name) => name.slice(DRAFT.length)),
   ],
 };
+
+/** Begin again as the same user, who keeps only some drafts. @param {(path: string) => boolean} isKept */
+export const restartWithDrafts = (isKept) =>
+  restart((name) => name === 'key' || (name.startsWith(DRAFT) && isKept(name.slice(DRAFT.length))));
 
 /**
  * @type {{ path: string | null, search: string, hasOpened: boolean, expanded: Record<string, number>, top: number, foundTop: number }}
@@ -46,10 +56,10 @@ export const place = {
   expanded: {},
   top: 0,
   foundTop: 0,
-  ...JSON.parse(sessionStorage.getItem(PLACE) ?? '{}'),
+  ...JSON.parse(storage.get(PLACE) ?? '{}'),
 };
 
-window.addEventListener('pagehide', () => sessionStorage.setItem(PLACE, JSON.stringify(place)));
+window.addEventListener('pagehide', () => storage.set(PLACE, JSON.stringify(place)));
 window.addEventListener('beforeunload', (event) => {
-  if (unstored.size > 0) event.preventDefault();
+  if (unstored.size > 0 && !visit.aborted) event.preventDefault();
 });

@@ -83,15 +83,15 @@ export async function showKeys(address, signal) {
     : await showDirectory(panel, path, signal);
   const topic = topicOf(selected.node());
 
-  // One connection tells of both: what changes in this directory, and the key that is open.
+  // One watch tells of both: what changes in this directory, and the key that is open.
   watch(`${directory}?depth=children&names`, signal, (event, data) => {
-    if (event === 'change') {
+    if (event === 'changes' && data.length > 0) {
       listings.get(directory)?.expire();
-      const paths = data.changes.map((/** @type {any} */ change) => canonical(change.path));
+      const paths = data.map((/** @type {any} */ change) => canonical(change.path));
       const isRetyped = paths.some(isTypesKey);
       if (isRetyped) expireTypes();
       if (!isKey || isRetyped || paths.includes(path)) selected.refresh();
-    } else if (event === 'away' || event === 'end') {
+    } else if (event === 'missed' || (event === 'away' && !document.hidden)) {
       expireListings();
       selected.refresh();
     }

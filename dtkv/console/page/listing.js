@@ -3,8 +3,9 @@
 import { isOutage } from './api.js';
 import { MASK, canonical, inOrder, label, parent } from './format.js';
 import { me, permitted, permittedBelow } from './home.js';
-import { forgetOnSignIn, read } from './stale.js';
+import { read } from './stale.js';
 import { expireTypes, isTypesKey } from './types.js';
+import { isMarker } from './write.js';
 
 export const FOUND_MAX = 2000;
 const PAGE = 1000;
@@ -22,7 +23,7 @@ function brief({ path, kind, bytes, value, secret, modify_time_ms: modifiedMs })
 }
 
 /** @param {Item} item */
-const isShown = ({ path }) => !isTypesKey(path);
+const isShown = ({ path }) => !isTypesKey(path) && !isMarker(path);
 
 /** A page with values, or without them if the user may only list. @param {string} url */
 const readPage = (url) =>
@@ -185,8 +186,6 @@ export class Listing {
 export const listings = new Map();
 /** The listing of the current search, if there is one. @type {Map<string, Listing>} */
 export const searches = new Map();
-forgetOnSignIn(listings);
-forgetOnSignIn(searches);
 
 /** @param {string} directory */
 export function listingOf(directory) {
@@ -203,7 +202,7 @@ export function searchOf(search) {
   return listing;
 }
 
-/** Have all listings and types read again, after a write or a sign-in. */
+/** Have all listings and types read again, after a write. */
 export function expireListings() {
   for (const listing of [...listings.values(), ...searches.values()]) listing.expire();
   expireTypes();

@@ -1,14 +1,17 @@
-// Locks, sessions, quotas and usage: a table each.
+// Locks, sessions, quotas and usage: a live table each.
 
 import { get } from './api.js';
 import { button, h, row, stored, table, terms, titled } from './dom.js';
 import { count, inOrder, moment, shown, size, span } from './format.js';
 import { listAll, me } from './home.js';
+import { live } from './live.js';
 import { ownerLabel, sessionOwner, writerLabel } from './writers.js';
 
 const PAGE = 256; // All partitions of a topic fit on one page.
 const GROUPS_MAX = 100; // Those that the list of sessions asks before it offers more.
 const HELD_MAX = 3; // The keys that the list of sessions shows for each.
+const DETAIL_MS = 10000; // How long a cell that needs a request of its own stays as it is.
+const DETAILS_MAX = 20000;
 
 /** @param {string} path */
 export const link = (path) =>
@@ -20,7 +23,7 @@ const leftOut = (gap) =>
     'p.bad',
     {},
     link(gap.path),
-    ` is left out: the request to group ${gap.group} failed (${gap.error}).`,
+    ` is left out: the request to ${gap.group ? `group ${gap.group}` : 'its group'} failed (${gap.error}).`,
   );
 
 /** What a list from `listAll` lacks. @param {any} list */
@@ -54,13 +57,41 @@ export function inPages(heads, items, cells = (item) => item, extent = {}) {
   return h('div', {}, whole, more);
 }
 
-/** @param {any} list @param {string[]} heads @param {(item: any) => any[]} cells @param {string} none said when it is empty */
-const listed = (list, heads, cells, none) => [
-  gapsOf(list),
-  list.items.length > 0
-    ? inPages(heads, list.items, cells)
-    : list.left_out.length === 0 && h('p.empty', {}, none),
-];
+/**
+ * A live table of a list from `listAll`.
+ * @param {(signal: AbortSignal) => Promise<any>} load @param {string[]} heads @param {(item: any) => any[]} cells
+ * @param {string} none said when it is empty @param {AbortSignal} signal
+ */
+async function listed(load, heads, cells, none, signal) {
+  const extent = {};
+  const draw = (/** @type {any} */ list) => [
+    gapsOf(list),
+    list.items.length > 0
+      ? inPages(heads, list.items, cells, extent)
+      : list.left_out.length === 0 && h('p.empty', {}, none),
+  ];
+  return (await live(load, null, draw, signal)).parts;
+}
+
+/** Makes cells that need a request each. They are filled one at a time, and outlast a drawing. @param {AbortSignal} signal */
+function details(signal) {
+  /** @type {Map<string, { place: HTMLElement, dueMs: number }>} */
+  const known = new Map();
+  let loaded = Promise.resolve();
+  return (/** @type {string} */ name, /** @type {() => Promise<HTMLElement>} */ find) => {
+    if (known.size >= DETAILS_MAX) known.clear();
+    const cell = known.get(name) ?? { place: h('div', {}, '…'), dueMs: 0 };
+    known.set(name, cell);
+    if (cell.dueMs <= Date.now()) {
+      cell.dueMs = Infinity;
+      loaded = loaded.then(async () => {
+        if (!signal.aborted) cell.place.replaceChildren(await find());
+        cell.dueMs = Date.now() + DETAIL_MS;
+      });
+    }
+    return cell.place;
+  };
+}
 
 /** An id that a client has chosen has 19 digits or more. @param {string} id */
 const shortId = (id) => (id.length < 19 ? id : `…${id.slice(-6)}`);
@@ -81,22 +112,26 @@ export async function showLocks(path, signal) {
     '#Fencing token',
     'Session',
   ];
-  let loaded = Promise.resolve(); // One request at a time.
-  const owner = (/** @type {any} */ who, /** @type {number} */ group) => {
-    if (!me.operate) return writerLabel(who.writer, who.writer_name);
-    const place = h('span', {}, '…');
-    loaded = loaded.then(async () => {
-      const { principal, label } = await sessionOwner(who.session, group, signal);
-      place.replaceChildren(ownerLabel({ principal: principal ?? who.writer_name, label }));
-    });
-    return place;
-  };
+  const detail = details(signal);
+  const owner = (
+    /** @type {any} */ who,
+    /** @type {string} */ name,
+    /** @type {number} */ group,
+  ) =>
+    me.operate
+      ? detail(`${name} ${who.session}`, async () => {
+          const { principal, label } = await sessionOwner(who.session, group, signal);
+          return ownerLabel({ principal: principal ?? who.writer_name, label });
+        })
+      : writerLabel(who.writer, who.writer_name);
   const cells = (/** @type {any} */ lock) => {
-    const lines = (/** @type {(contender: any) => any} */ part) =>
+    const lines = (/** @type {(contender: any, at: number) => any} */ part) =>
       h(
         'div.stack',
         {},
-        lock.contenders.map((/** @type {any} */ contender) => h('div', {}, part(contender))),
+        lock.contenders.map((/** @type {any} */ contender, /** @type {number} */ at) =>
+          h('div', {}, part(contender, at)),
+        ),
       );
     return [
       link(`${lock.path}/`),
@@ -104,7 +139,7 @@ export async function showLocks(path, signal) {
         who.holds ? h('strong', {}, 'holding') : 'waiting',
         who.mode !== 'exclusive' && ` (${who.mode})`,
       ]),
-      lines((who) => owner(who, lock.group)),
+      lines((who, at) => owner(who, `${lock.path} ${at}`, lock.group)),
       lines((who) => stored(who.value?.text ?? '')),
       lines((who) => moment(who.since_ms)),
       lines((who) => (who.left_ms === null ? 'with its session' : span(Number(who.left_ms)))),
@@ -112,30 +147,70 @@ export async function showLocks(path, signal) {
       lines((who) => sessionLink(who.session, `group=${lock.group}`)),
     ];
   };
-  const list = await listAll('locks/', 'read', path, signal);
-  return titled('Locks', listed(list, heads, cells, 'No client holds or waits for a lock.'));
+  const load = (/** @type {AbortSignal} */ stop) =>
+    listAll('locks/', 'read', path, stop, '&partial');
+  return titled(
+    'Locks',
+    await listed(load, heads, cells, 'No client holds or waits for a lock.', signal),
+  );
 }
 
 /** The first keys and locks that a session holds. @param {any} session @param {AbortSignal} signal */
-async function held({ session, group }, signal) {
+async function held({ session, group, owned }, signal) {
   // The session may have ended meanwhile.
   const { keys = [] } = await get(`sessions/${session}?group=${group}`, signal).catch(() => ({}));
-  return inOrder(keys)
+  const links = inOrder(keys)
     .slice(0, HELD_MAX)
     .map((key) => h('div', {}, link(key.path)));
+  return h(
+    'div',
+    {},
+    links,
+    owned > links.length && h('div.dim', {}, `and ${count(owned - links.length)} more`),
+  );
 }
 
-/** The ids of all groups in order, and whether some may be missing. @param {AbortSignal} signal */
+/** All groups in order, and whether some may be missing. @param {AbortSignal} signal */
 async function allGroups(signal) {
-  /** @type {Set<number>} */
-  const ids = new Set();
+  /** @type {Map<number, any>} */
+  const found = new Map();
   for (let offset = 0; ; offset += 1000) {
     const { groups, health } = await get(`cluster/overview?limit=1000&offset=${offset}`, signal);
-    for (const { group } of groups) ids.add(group);
+    for (const each of groups) found.set(each.group, each);
     if (groups.length < 1000) {
-      return { ids: [...ids].sort((a, b) => a - b), isComplete: health.complete };
+      return {
+        groups: [...found.values()].sort((a, b) => a.group - b.group),
+        isComplete: health.complete,
+      };
     }
   }
+}
+
+/** @param {string} only a group, or empty for all @param {number} pages @param {AbortSignal} signal */
+async function loadSessions(only, pages, signal) {
+  const { groups, isComplete } = only
+    ? { groups: [{ group: only }], isComplete: true }
+    : await allGroups(signal);
+  const gaps = isComplete ? [] : ['Some nodes do not answer, so groups may be missing.'];
+  /** @type {any[]} */
+  const items = [];
+  for (const [at, { group, health }] of groups.entries()) {
+    try {
+      if (health === 'unavailable') throw new Error('it has no quorum or no leader.');
+      for (let after = 0; after !== null;) {
+        if (items.length >= pages * PAGE || at >= pages * GROUPS_MAX) {
+          return { items, gaps, hasMore: true };
+        }
+        const page = await get(`sessions?limit=${PAGE}&group=${group}&after=${after}`, signal);
+        items.push(...page.items.map((/** @type {any} */ item) => ({ ...item, group })));
+        after = page.next;
+      }
+    } catch (/** @type {any} */ error) {
+      if (error.status === 0) throw error;
+      gaps.push(`Group ${group} is left out: ${error.message}`);
+    }
+  }
+  return { items, gaps, hasMore: false };
 }
 
 /** Sessions by group, and then oldest first. @param {string} group empty for all @param {AbortSignal} signal */
@@ -149,12 +224,11 @@ async function listSessions(group, signal) {
     '#Time to live',
     '#Keys in its group',
   ];
-  let loaded = Promise.resolve(); // One request at a time.
+  const detail = details(signal);
   const cells = (/** @type {any} */ session) => {
-    const holds = h('div');
-    if (session.owned > 0) {
-      loaded = loaded.then(async () => holds.append(...(await held(session, signal))));
-    }
+    const holds =
+      session.owned > 0 &&
+      detail(`${session.group} ${session.session} ${session.owned}`, () => held(session, signal));
     return [
       sessionLink(session.session, `group=${session.group}`),
       session.group,
@@ -165,37 +239,19 @@ async function listSessions(group, signal) {
       count(session.owned),
     ];
   };
-  const { ids, isComplete } = group ? { ids: [group], isComplete: true } : await allGroups(signal);
-  const gaps = h(
-    'div',
-    {},
-    !isComplete && h('p.bad', {}, 'Some nodes do not answer, so groups may be missing.'),
-  );
-  const whole = table(heads, []);
-  const body = whole.querySelector('tbody');
-  const none = h('p.empty', {}, 'No client has a session.');
-  let after = 0;
-  const load = async () => {
-    const [rowsEnd, idsEnd] = [body.rows.length + PAGE, Math.max(0, ids.length - GROUPS_MAX)];
-    more.disabled = true;
-    while (ids.length > idsEnd && body.rows.length < rowsEnd && !signal.aborted) {
-      const [id] = ids;
-      try {
-        const page = await get(`sessions?limit=${PAGE}&group=${id}&after=${after}`, signal);
-        for (const item of page.items) body.append(row(heads, cells({ ...item, group: id })));
-        after = page.next ?? 0;
-      } catch (/** @type {any} */ error) {
-        gaps.append(h('p.bad', {}, `Group ${id} is left out: ${error.message}`));
-        after = 0;
-      }
-      if (after === 0) ids.shift();
-    }
-    Object.assign(more, { disabled: false, hidden: ids.length === 0 });
-    whole.hidden = body.rows.length === 0;
-    none.hidden = !whole.hidden || !more.hidden || gaps.hasChildNodes();
+  let pages = 1;
+  const more = () => {
+    pages++;
+    return list.refresh();
   };
-  const more = button('Show more', load);
-  await load();
+  /** @param {any} answer @returns {any[]} */
+  const draw = ({ items, gaps, hasMore }) => [
+    gaps.map((/** @type {string} */ gap) => h('p.bad', {}, gap)),
+    items.length > 0 && table(heads, items, cells),
+    items.length + gaps.length === 0 && !hasMore && h('p.empty', {}, 'No client has a session.'),
+    hasMore && button('Show more', more),
+  ];
+  const list = await live((stop) => loadSessions(group, pages, stop), null, draw, signal);
   const field = h('input', {
     type: 'number',
     min: 1,
@@ -209,7 +265,7 @@ async function listSessions(group, signal) {
   };
   return titled(
     group ? `Sessions of group ${group}` : 'Sessions',
-    [gaps, whole, none, more],
+    list.parts,
     h('form.tools.short', { onsubmit }, field, h('button', {}, 'Show')),
   );
 }
@@ -218,20 +274,26 @@ async function listSessions(group, signal) {
 export async function showSessions(address, signal) {
   const [id, group = ''] = address.split(/\?(?:group|path)=/);
   if (!id) return listSessions(group, signal);
-  const session = await get(`sessions/${address}`, signal);
+  const session = await live((stop) => get(`sessions/${address}`, stop), null, drawSession, signal);
+  return titled(['Session ', stored(id)], session.parts);
+}
+
+/** @param {any} session */
+function drawSession(session) {
   const facts = [
     ['Who', ownerLabel(session)],
     ['Expires in', `${span(Number(session.left_ms))}, unless it is renewed`],
     ['Time to live', span(Number(session.ttl_ms))],
   ];
-  return titled(
-    `Session ${session.session}`,
+  return [
     h('dl', {}, terms(facts)),
     h('h2', {}, 'Owned keys'),
     session.keys.length
       ? table(['Key'], inOrder(session.keys), (key) => [link(key.path)])
       : h('p.empty', {}, 'None.'),
-  );
+    session.owned > session.keys.length &&
+      h('p.dim', {}, `These are ${count(session.keys.length)} of ${count(session.owned)}.`),
+  ];
 }
 
 /** @param {number} used @param {number | null} max @param {(number: number) => string} text @param {string} what */
@@ -263,15 +325,18 @@ export async function showQuotas(path, signal) {
     'disk' in quota ? used(quota.disk, quota.disk_max, size, 'disk used') : 'no limit',
   ];
   const none = 'No quotas are set. Use "dtctl quota set" to add one.';
-  return titled(
-    'Quotas',
-    listed(await listAll('quotas/', 'list', path, signal), heads, cells, none),
-  );
+  const load = (/** @type {AbortSignal} */ stop) => listAll('quotas/', 'list', path, stop);
+  return titled('Quotas', await listed(load, heads, cells, none, signal));
 }
 
 /** @param {string} _path @param {AbortSignal} signal */
 export async function showUsage(_path, signal) {
-  const { items, left_out: gaps, has_all_quotas: complete } = await get('usage?quotas', signal);
+  const usage = await live((stop) => get('usage?quotas', stop), null, drawUsage, signal);
+  return titled('Usage', usage.parts);
+}
+
+/** @param {any} answer */
+function drawUsage({ items, left_out: gaps, has_all_quotas: complete }) {
   const heads = ['Principal or path', 'Pool', 'Where', 'Used', 'Kind of limit'];
   const cells = (/** @type {any} */ item) => {
     const text = item.unit === 'bytes' ? size : count;
@@ -287,8 +352,7 @@ export async function showUsage(_path, signal) {
       item.path === null ? kind : 'quota',
     ];
   };
-  return titled(
-    'Usage',
+  return [
     gaps.map((/** @type {any} */ gap) => h('p.bad', {}, gap.detail)),
     complete ? [] : h('p', {}, 'Some quotas may be missing here. See the Quotas page.'),
     table(
@@ -298,5 +362,5 @@ export async function showUsage(_path, signal) {
       ),
       cells,
     ),
-  );
+  ];
 }

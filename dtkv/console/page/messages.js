@@ -15,7 +15,10 @@ export function preview(part, most) {
   if (part === null) return h('i.dim', {}, 'nil');
   if (part.text === undefined) return h('i.dim', {}, `${size(bytes(part).length)} of binary data`);
   if (part.text === '') return h('i.dim', {}, 'empty');
-  return [stored(part.text.slice(0, most)), part.text.length > most && h('i.dim', {}, '…')];
+  return [
+    stored(part.text.slice(0, most).replace(/\r?\n/g, '↵')),
+    part.text.length > most && h('i.dim', {}, '…'),
+  ];
 }
 
 /** @param {any[]} headers */
@@ -128,7 +131,8 @@ export function messageBrowser(path, signal) {
     const stop = AbortSignal.any([signal, reading.signal]);
     try {
       page = await read(path, start, limit, stop);
-      place.replaceChildren(draw(page.items));
+      const age = h('p.age.dim', {}, `Read at ${moment(Date.now()).slice(-8)}.`);
+      place.replaceChildren(draw(page.items), age);
       older.disabled = page.offset <= page.first;
       newer.disabled = false;
     } catch (error) {

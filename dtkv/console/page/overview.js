@@ -1,6 +1,6 @@
 // The whole cluster: its verdict, and the tables of its nodes, plans and groups.
 
-import { h, stored, table } from './dom.js';
+import { h, lines, table } from './dom.js';
 import { count, moment, size } from './format.js';
 import { link } from './lists.js';
 
@@ -18,7 +18,7 @@ const CATALOG_NOTES = {
 const some = (number, noun) => `${count(number)} ${noun}${number === 1 ? '' : 's'}`;
 
 /** @param {string | null} text */
-const told = (text) => (text === null ? '' : stored(text));
+const told = (text) => (text === null ? '' : lines(text));
 
 /** @param {any} health @param {any[]} nodes */
 function outlook({ failures_tolerated: tolerated, weakest_group: weakest, groups }, nodes) {
@@ -43,6 +43,10 @@ export function totalOutage({ groups, groups_unavailable: down, groups_unknown: 
     'This node finds no working group. Writes fail, and only stale reads may work.',
   ];
 }
+
+/** @param {any} node */
+export const isFailed = (node) =>
+  node.state !== 'removed' && Boolean(!node.up || node.problem || node.disk_full);
 
 /** The verdict when there is no current answer. @param {string} reason */
 export const unknownVerdict = (reason) =>
@@ -119,7 +123,9 @@ export function nodeTable({ nodes }, statuses) {
     'Peer endpoint',
     'ZeroMQ API',
   ];
+  /** @type {any[]} */
   const present = nodes.filter((/** @type {any} */ node) => node.state !== 'removed');
+  present.sort((a, b) => Number(isFailed(b)) - Number(isFailed(a)));
   return [
     h('h2', {}, 'Nodes'),
     table(heads, present, (node) => [
@@ -174,6 +180,12 @@ export function planTable({ plans }) {
       told(plan.asked_by),
       h('div.wrapped', {}, told(plan.message)),
     ]),
+    ended.length > PLANS_ENDED_MAX &&
+      h(
+        'p.dim',
+        {},
+        `Older plans are left out. Run "dtctl plan ls" to list all ${count(plans.length)}.`,
+      ),
   ];
 }
 

@@ -5,7 +5,7 @@ import { badge, h, stored, terms } from './dom.js';
 import { count, label, moment, parent, quoted, shown, span, topicOf } from './format.js';
 import { ownName } from './home.js';
 import { sessionLink } from './lists.js';
-import { forgetOnSignIn, read } from './stale.js';
+import { read } from './stale.js';
 import { writerLabel } from './writers.js';
 
 const REFRESH_MS = 5000;
@@ -14,11 +14,9 @@ const KNOWN_MAX = 50;
 
 /** The items that were read last, oldest first. @type {Map<string, any>} */
 const known = new Map();
-forgetOnSignIn(known);
 
 /** The names of principals by their numbers, because a stale read has no names. @type {Map<string, string>} */
 const writers = new Map();
-forgetOnSignIn(writers);
 
 /** @typedef {{ node: any, error: any }} Reading `node` is null if there is an error */
 

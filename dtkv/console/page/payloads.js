@@ -1,6 +1,6 @@
 // The beginnings of the payloads of listed jobs. A payload may be large, so each is read once.
 
-import { get, isOutage, limited } from './api.js';
+import { get, isOutage } from './api.js';
 import { h } from './dom.js';
 import { MASK, bytes, hex, size } from './format.js';
 import { preview } from './messages.js';
@@ -37,7 +37,7 @@ export function payloads(path, signal) {
     known.set(key, place);
     loaded = loaded.then(async () => {
       try {
-        const message = await get(`jobs/${path}?message=${offset}`, limited(signal));
+        const message = await get(`jobs/${path}?message=${offset}`, signal);
         place.replaceChildren(h('div', {}, beginning(message)));
       } catch (/** @type {any} */ error) {
         if (isOutage(error)) known.delete(key);

@@ -1,10 +1,11 @@
 // A topic's timers and named producers.
 
-import { ask, get } from './api.js';
+import { get } from './api.js';
 import { ask as dialog, button, closing, h, stored, table, tell } from './dom.js';
+import { outdated, preview as confirm } from './form.js';
 import { count, inOrder, moment, size, span } from './format.js';
 import { preview, previewHeaders } from './messages.js';
-import { report } from './queue.js';
+import { write } from './write.js';
 
 const PAGE = 20;
 const BATCH = 1000; // The node lists names in byte order, so only this many are sorted together.
@@ -51,23 +52,40 @@ function openTimer(timer) {
   ]);
 }
 
+/** Cancel a timer, unless it has been set again since it was shown. @param {View} view @param {any} timer */
+function cancelTimer(view, timer) {
+  const read = (/** @type {string} */ route) =>
+    get(route).catch((error) => {
+      throw error.status === 404 ? new Error('This timer is gone: it may have fired.') : error;
+    });
+  const apply = async () => {
+    const { path, modify_time_ms: shownMs } = timer;
+    const { index } = await read(`keys/${path}?meta`);
+    timer = await read(`timers/${path}`);
+    if (timer.modify_time_ms !== shownMs) throw outdated();
+    const json = { if: [{ path, index }], then: [{ do: 'timer_cancel', path }] };
+    await write('POST', 'transaction', { json });
+    tell('The timer is cancelled.');
+    view.refresh();
+  };
+  return confirm(() => {
+    const effect = ` will not be published${timer.cron ? ' again' : ''}. It was set at ${moment(timer.modify_time_ms)}. This cannot be undone.`;
+    const content = [h('p', {}, 'The messages of ', stored(timer.name), effect)];
+    return {
+      title: 'Cancel this timer?',
+      content,
+      verb: 'Cancel timer',
+      cancel: 'Keep timer',
+      isDanger: true,
+      apply,
+    };
+  });
+}
+
 /** @param {View} view @param {any} timer */
 function timerCells(view, timer) {
   const route = `timers/${timer.path}`;
   const open = () => get(route).then(openTimer, (error) => tell(error.message));
-  const cancel = () => ask('DELETE', route).then(() => 'The timer is cancelled.');
-  const confirm = () =>
-    dialog('Cancel this timer?', (close) => {
-      const go = () => {
-        close();
-        report(view, cancel());
-      };
-      const effect = ` will not be published${timer.cron ? ' again' : ''}. This cannot be undone.`;
-      return [
-        h('p', {}, 'The messages of ', stored(timer.name), effect),
-        closing(close, 'Keep timer', button('Cancel timer', go, '.danger')),
-      ];
-    });
   const due = timer.left_ms ? span(timer.left_ms) : 'now';
   const next = timer.next_time_ms ? `${moment(timer.next_time_ms)} your time` : 'unknown';
   return [
@@ -79,7 +97,7 @@ function timerCells(view, timer) {
     button(count(timer.count), open, '.quiet', `Messages of timer ${timer.name}`),
     size(timer.bytes),
     moment(timer.modify_time_ms),
-    button('Cancel', confirm, '.quiet', `Cancel timer ${timer.name}`),
+    button('Cancel', () => cancelTimer(view, timer), '.quiet', `Cancel timer ${timer.name}`),
   ];
 }
 

@@ -1,13 +1,15 @@
 // One work queue: its progress, its jobs and its dead letters. Looking at a job does not take it.
 
-import { get, post, send } from './api.js';
-import { ask as dialog, button, closing, h, stored, table, tell, terms, titled } from './dom.js';
+import { get } from './api.js';
+import { button, h, lines, stored, table, tell, terms, titled } from './dom.js';
+import { complain, outdated, preview as confirm } from './form.js';
 import { count, moment, name, shown, size, span } from './format.js';
 import { graph } from './graph.js';
 import { live } from './live.js';
 import { sessionLink } from './lists.js';
 import { openMessage, preview } from './messages.js';
 import { payloads } from './payloads.js';
+import { write } from './write.js';
 import { sessionOwner } from './writers.js';
 
 const PAGE = 20;
@@ -43,7 +45,7 @@ export const alarming = (number) => h(number > 0 ? 'span.bad' : 'span', {}, coun
 
 /** @param {any} job */
 const failure = ({ cause, reason }) =>
-  h('div.reason', {}, CAUSES[cause] ?? cause ?? '–', reason && [': ', stored(reason)]);
+  h('div.reason', {}, CAUSES[cause] ?? cause ?? '–', reason && [': ', lines(reason.trimEnd())]);
 
 function graphs() {
   const lag = graph('Unfinished', 'messages');
@@ -77,10 +79,12 @@ const rateLimit = (jobs, periodMs) => (jobs ? `${count(jobs)} in ${span(periodMs
 /** @param {any} consumer */
 const notStarted = ({ lag, queue }) => lag - queue.held - queue.delayed - queue.ready;
 
+/** Whether messages may wait for their key while later ones run. @param {any} queue */
+const isKeyed = ({ settings }) => settings.order_by_key || settings.fair || settings.rate_per_key;
+
 /** @param {any} consumer */
 function drawFacts({ queue, lag, missed }) {
   const { held, delayed, ready, settings, oldest_age_ms: age } = queue;
-  const isKeyed = settings.order_by_key || settings.fair || settings.rate_per_key;
   const jitter = settings.jitter_percent ? ` with ${settings.jitter_percent}% jitter` : '';
   const fresh = notStarted({ queue, lag });
   const backoff = settings.backoff_ms
@@ -90,7 +94,7 @@ function drawFacts({ queue, lag, missed }) {
     ['State', queueState(queue)],
     [
       'Unfinished',
-      `${count(lag)} (${count(fresh)} not started, ${count(held)} held, ${count(delayed)} delayed, ${count(ready)} ${isKeyed ? 'waiting for a worker or their key' : 'ready again'})`,
+      `${count(lag)} (${count(fresh)} not started, ${count(held)} held, ${count(delayed)} delayed, ${count(ready)} ${isKeyed(queue) ? 'waiting for a worker or their key' : 'ready again'})`,
     ],
     ['Oldest waiting job', age === null ? 'unknown' : age ? `${span(age)} old` : 'none'],
     ['Order', [queueOrder(queue), settings.fair && ', keys take turns']],
@@ -115,29 +119,61 @@ function drawFacts({ queue, lag, missed }) {
  *   payload: (job: any) => HTMLElement, refresh: () => Promise<void> }} View
  */
 
-/** Report the result of a change, and show its effect. @param {{ refresh: () => Promise<void> }} view @param {Promise<string>} change */
-export async function report(view, change) {
-  tell(
-    await change.catch((error) =>
-      error.unknown ? `The change may or may not have been made: ${error.message}` : error.message,
-    ),
-  );
+/** @param {View} view @param {boolean} paused */
+async function setPaused(view, paused) {
+  try {
+    await write('PUT', `queues/${view.path}`, { json: { paused }, headers: { 'If-Match': '*' } });
+    tell(paused ? 'Paused. Workers can finish the jobs that they hold.' : 'Resumed.');
+  } catch (/** @type {any} */ error) {
+    complain(error.status === 412 ? new Error('This queue has been removed.') : error);
+  }
   await view.refresh();
 }
 
-/** @param {View} view @param {boolean} paused */
-async function setPaused(view, paused) {
-  await send('PUT', `queues/${view.path}`, { paused }, { 'If-Match': '*' }).catch((error) => {
-    throw error.status === 412 ? new Error('This queue has been removed.') : error;
-  });
-  return paused ? 'Paused. Workers can finish the jobs that they hold.' : 'Resumed.';
+/** @typedef {{ offset: number, count: number, dead: number }} Run a range of offsets, and its dead letters */
+
+/** The present dead letters, in ranges in which no other job can die later. @param {View} view @param {any} queue */
+async function deadRuns(view, queue) {
+  /** @type {Run[]} */
+  const runs = [];
+  /** @type {Run | null} */
+  let run = null;
+  for (let from = 0; from !== null;) {
+    const page = await get(`jobs/${view.path}?from=${from}&limit=1000`);
+    for (const { offset, state } of page.items) {
+      // An offset that is not listed is finished, unless it waits for its key.
+      if (state !== 'dead' || (run && isKeyed(queue) && offset > run.offset + run.count)) {
+        run = null;
+      }
+      if (state !== 'dead') continue;
+      if (!run) runs.push((run = { offset, count: 0, dead: 0 }));
+      run.count = offset - run.offset + 1;
+      run.dead++;
+    }
+    from = page.next;
+  }
+  return runs;
+}
+
+/** Returns how many were still there. @param {View} view @param {string} action @param {Run[]} runs */
+async function settleDead(view, action, runs) {
+  let settled = 0;
+  for (const { dead, ...range } of runs) {
+    try {
+      const answer = await write('POST', `queues/${view.path}`, { json: { do: action, ...range } });
+      settled += answer.count ?? dead;
+    } catch (/** @type {any} */ error) {
+      if (settled > 0) error.message += ` Dead letters done before that: ${count(settled)}.`;
+      if (error.status !== 404 || error.unknown) throw error;
+    }
+  }
+  return settled;
 }
 
 /** The buttons that redrive and discard. @param {View} view @param {any} queue @param {number} [offset] none: all */
 function deadButtons(view, queue, offset) {
   const isAll = offset === undefined;
   const which = isAll ? 'all dead letters' : `dead letter ${offset}`;
-  const body = isAll ? { all: true } : { offset };
   return [
     [
       'Redrive',
@@ -146,51 +182,59 @@ function deadButtons(view, queue, offset) {
     ],
     ['Discard', 'discarded', 'No worker will get a discarded job. This cannot be undone.'],
   ].map(([verb, done, effect]) => {
-    const settle = async () => {
-      const answer = await post(`queues/${view.path}`, { do: verb.toLowerCase(), ...body });
-      return `Dead letters ${done}: ${count(answer.count)}`;
+    const look = async () => {
+      const runs = isAll ? await deadRuns(view, queue) : [{ offset, count: 1, dead: 1 }];
+      const total = count(runs.reduce((sum, run) => sum + run.dead, 0));
+      const scope =
+        isAll && `The queue has ${total} at the moment. Any that come later will stay. `;
+      const apply = async () => {
+        tell(`Dead letters ${done}: ${count(await settleDead(view, verb.toLowerCase(), runs))}`);
+        view.refresh();
+      };
+      return {
+        title: `${verb} ${which}?`,
+        content: [h('p', {}, scope, effect)],
+        verb,
+        apply,
+        isDanger: verb === 'Discard',
+      };
     };
-    const confirm = () =>
-      dialog(`${verb} ${which}?`, (close) => {
-        const go = () => {
-          close();
-          report(view, settle());
-        };
-        return [
-          h('p', {}, isAll && `The queue has ${count(queue.dead)} at the moment. `, effect),
-          closing(close, 'Cancel', button(verb, go, verb === 'Discard' ? '.danger' : '')),
-        ];
-      });
-    return button(isAll ? `${verb} all` : verb, confirm, isAll ? '' : '.quiet', `${verb} ${which}`);
+    const open = () => confirm(look).catch((error) => tell(error.message));
+    return button(isAll ? `${verb} all` : verb, open, isAll ? '' : '.quiet', `${verb} ${which}`);
   });
 }
 
-/** Without an offset, the dialog asks for one, because most waiting jobs are not listed. @param {View} view @param {number} [offset] */
-function cancelButton(view, offset) {
-  const isListed = offset !== undefined;
-  const title = isListed ? `Cancel job ${offset}` : 'Cancel a job';
-  const cancel = async (/** @type {number} */ chosen) => {
-    await post(`queues/${view.path}`, { do: 'cancel', offset: chosen });
-    view.cancelled.push(chosen);
-    return `Job ${chosen} is cancelled.`;
+/** Without a job, the dialog asks for an offset, because most waiting jobs are not listed. @param {View} view @param {any} [job] */
+function cancelButton(view, job) {
+  const title = job ? `Cancel job ${job.offset}` : 'Cancel a job';
+  const input = h('input', { type: 'number', min: '0', required: true });
+  let attempts = job?.attempts ?? 0;
+  const started = () =>
+    attempts > 0 ? ' A worker has started it, so it may have had effects.' : '';
+  const apply = async () => {
+    const offset = job?.offset ?? Number(input.value);
+    const [found] = (await get(`jobs/${view.path}?from=${offset}&limit=1`)).items;
+    const wasStarted = attempts > 0;
+    attempts = found?.offset === offset ? found.attempts : 0;
+    if (job && attempts > 0 && !wasStarted) throw outdated();
+    await write('POST', `queues/${view.path}`, { json: { do: 'cancel', offset } });
+    if (found?.offset !== offset) view.cancelled.push(offset);
+    tell(`Job ${offset} is cancelled.${started()}`);
+    view.refresh();
   };
-  const confirm = () =>
-    dialog(`${title}?`, (close) => {
-      const input = /** @type {HTMLInputElement} */ (
-        h('input', { type: 'number', min: '0', required: true })
-      );
-      const go = () => {
-        if (!isListed && !input.reportValidity()) return;
-        close();
-        report(view, cancel(offset ?? Number(input.value)));
-      };
-      return [
-        !isListed && h('label', {}, 'Offset ', input),
-        h('p', {}, 'No worker will get the job, and one that holds it cannot acknowledge it.'),
-        closing(close, 'Keep it', button('Cancel the job', go, '.danger')),
-      ];
-    });
-  return button(isListed ? 'Cancel' : title, confirm, isListed ? '.quiet' : '', title);
+  const look = () => {
+    const effect = `No worker will get the job, and one that holds it cannot acknowledge it.${job ? started() : ''}`;
+    const content = [!job && h('label', {}, 'Offset ', input), h('p', {}, effect)];
+    return {
+      title: `${title}?`,
+      content,
+      verb: 'Cancel the job',
+      cancel: 'Keep it',
+      isDanger: true,
+      apply,
+    };
+  };
+  return button(job ? 'Cancel' : title, () => confirm(look), job ? '.quiet' : '', title);
 }
 
 /** @param {View} view @param {number} offset */
@@ -243,7 +287,7 @@ function drawNext(view, total, { items, unmarked, error }) {
     ),
     moment(message.time_ms),
     preview(message.key, KEY_MAX),
-    cancelButton(view, message.offset),
+    cancelButton(view, message),
   ];
   const notes = [
     total === 0 && 'No message waits for its first attempt.',
@@ -264,7 +308,7 @@ function draw(view, { consumer, held, waiting, dead, next }) {
   const { queue } = consumer;
   const { paused } = queue.settings;
   const verb = paused ? 'Resume' : 'Pause';
-  const toggle = () => report(view, setPaused(view, !paused));
+  const toggle = () => setPaused(view, !paused);
   const left = (/** @type {any} */ job) => (job.left_ms ? span(job.left_ms) : '–');
   const holder = (/** @type {any} */ { session, token, principal, label }) =>
     session
@@ -291,13 +335,7 @@ function draw(view, { consumer, held, waiting, dead, next }) {
       'held jobs',
       held,
       ['Since', 'Held by', '#Lease left', 'Last failure', ''],
-      (job) => [
-        moment(job.time_ms),
-        holder(job),
-        left(job),
-        failure(job),
-        cancelButton(view, job.offset),
-      ],
+      (job) => [moment(job.time_ms), holder(job), left(job), failure(job), cancelButton(view, job)],
     ),
     h('h2', {}, `Delayed and ready jobs (${count(queue.delayed + queue.ready)})`),
     ...drawJobs(
@@ -310,7 +348,7 @@ function draw(view, { consumer, held, waiting, dead, next }) {
         job.state,
         left(job),
         failure(job),
-        cancelButton(view, job.offset),
+        cancelButton(view, job),
       ],
     ),
     ...drawNext(view, notStarted(consumer), next),
@@ -323,9 +361,10 @@ const split = (path) => /^(.*)[/.](.*)$/.exec(path)?.slice(1) ?? [];
 /**
  * The next messages that have not been started. The queue's `next` is too high by the number of cancelled
  * messages ahead, and the node does not say which those are.
- * @param {View} view @param {any} consumer @param {AbortSignal} signal
+ * @param {View} view @param {any} consumer @param {Set<number>} listed jobs that have begun since `consumer` was read
+ * @param {AbortSignal} signal
  */
-async function loadNext(view, consumer, signal) {
+async function loadNext(view, consumer, listed, signal) {
   const { next, ready } = consumer.queue;
   if (notStarted(consumer) === 0) return { items: [] };
   let from = next;
@@ -336,7 +375,8 @@ async function loadNext(view, consumer, signal) {
   const unmarked = from - oldest;
   const limit = Math.min(1000, PAGE + view.cancelled.length);
   const page = await get(`messages/${split(view.path)[0]}?from=${oldest}&limit=${limit}`, signal);
-  const isLeft = (/** @type {any} */ { offset }) => !view.cancelled.includes(offset);
+  const isLeft = (/** @type {any} */ { offset }) =>
+    !view.cancelled.includes(offset) && !listed.has(offset);
   return { items: page.items.filter(isLeft).slice(0, PAGE), unmarked };
 }
 
@@ -358,7 +398,10 @@ async function load(view, signal, wantsPast) {
     if (job.session) Object.assign(job, await sessionOwner(job.session, held.group, signal));
   }
   // Workers may have taken them all meanwhile.
-  const next = await loadNext(view, consumer, signal).catch((error) => ({
+  const listed = new Set(
+    [held, waiting, dead].flatMap((page) => page.items).map((job) => job.offset),
+  );
+  const next = await loadNext(view, consumer, listed, signal).catch((error) => ({
     items: [],
     error: error.status !== 404 && error.message,
   }));

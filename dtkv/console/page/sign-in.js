@@ -3,8 +3,8 @@
 import { key } from './api.js';
 import { h } from './dom.js';
 
-/** @param {string} problem why the last credential was refused, or empty @param {() => void} done */
-export function signIn(problem, done) {
+/** @param {string} problem why the last credential was refused, or empty */
+export function signIn(problem) {
   const error = h('div');
   const complain = (/** @type {string} */ text) =>
     error.replaceChildren(h('p.error', { role: 'alert' }, text));
@@ -15,7 +15,6 @@ export function signIn(problem, done) {
   async function take(keep) {
     try {
       await keep();
-      done();
     } catch (/** @type {any} */ failure) {
       complain(failure.message);
     }

@@ -1,16 +1,13 @@
 // Reads that still give an answer without a quorum, and say so.
 
-import { Refusal, get, isOutage } from './api.js';
+import { get, isOutage } from './api.js';
+import { sleep } from './visit.js';
 
 const PATIENCE_MS = 2000; // for a quorum, before the node's own replica is asked
-const OVERDUE_MAX = 2; // Each read that waits for a quorum occupies one of the browser's six connections.
+const REST_MS = 3000; // A read that waits for a quorum takes one of the six connections that all tabs share.
 
-let overdue = 0;
-
-/** What was read with the current credentials. The next user may have other permissions. @type {Map<any, any>[]} */
-const caches = [];
-
-export const forgetReads = () => caches.forEach((cache) => cache.clear());
+let lateReads = 0; // In a row. A single one may concern a single group.
+let restsUntilMs = 0;
 
 /**
  * Read with a quorum if one answers in time, and otherwise from the node's replica.
@@ -18,25 +15,22 @@ export const forgetReads = () => caches.forEach((cache) => cache.clear());
  * @returns {Promise<any>} the answer, which has `stale: true` in the second case. So has an error.
  */
 export async function read(path) {
-  const fresh = overdue < OVERDUE_MAX ? get(path) : null;
+  const stop = new AbortController();
+  const fresh = Date.now() >= restsUntilMs ? get(path, stop.signal) : null;
   if (fresh) {
-    const late = new Promise((done) => {
-      setTimeout(done, PATIENCE_MS, null);
-    });
-    const answer = await Promise.race([fresh, late]).catch((error) => {
+    const answer = await Promise.race([fresh, sleep(PATIENCE_MS)]).catch((error) => {
       if (!isOutage(error)) throw error;
     });
+    lateReads = answer ? 0 : lateReads + 1;
     if (answer) return answer;
-    overdue++;
-    fresh.catch(() => {}).finally(() => overdue--);
+    if (lateReads > 1) restsUntilMs = Date.now() + REST_MS;
   }
   try {
     return { ...(await get(`${path}&stale`)), stale: true };
-  } catch (error) {
-    if (fresh && !(error instanceof Refusal && error.status === 404)) return fresh;
-    throw Object.assign(/** @type {Error} */ (error), { stale: true });
+  } catch (/** @type {any} */ error) {
+    if (error.status !== 404) return await (fresh ?? get(path));
+    throw Object.assign(error, { stale: true });
+  } finally {
+    stop.abort();
   }
 }
-
-/** Have a cache emptied whenever somebody signs in. @param {Map<any, any>} cache */
-export const forgetOnSignIn = (cache) => caches.push(cache);

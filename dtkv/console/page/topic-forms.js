@@ -1,35 +1,26 @@
 // The dialogs that add a topic and publish a message.
 
-import { PATH_ADVICE, ttlField } from './actions.js';
-import { post, send } from './api.js';
+import { create, pathField, ttlField } from './actions.js';
 import { h, tell } from './dom.js';
 import { form } from './form.js';
-import { count, shown, typed } from './format.js';
+import { count, shown } from './format.js';
+import { write } from './write.js';
 
 /** @param {string} directory where the path that is offered begins */
 export function addTopic(directory) {
-  const where = h('input', {
-    required: true,
-    pattern: '.*[^\\/.]',
-    value: directory && shown(directory),
-  });
+  const where = pathField('Path', 'topic', '', directory && shown(directory));
+  where.input.pattern = '.*[^\\/.]';
   const keep = ttlField(undefined, 'Keep messages for', 'Any length of time', 86400000);
   const most = h('input', { type: 'number', min: 1, placeholder: 'No limit' });
-  const fields = [
-    h('label', {}, 'Path', where),
-    h('p.dim', {}, PATH_ADVICE),
-    keep.element,
-    h('label', {}, 'Size limit in MiB', most),
-  ];
+  const fields = [where.elements, keep.element, h('label', {}, 'Size limit in MiB', most)];
   form('New topic', fields, 'Add', async () => {
-    const path = typed(where.value);
+    const path = where.path();
     const settings = { keep_ms: keep.ms(), max_bytes: most.value * 2 ** 20 };
-    await send('PUT', `topics/${path}`, settings, { 'If-None-Match': '*' }).catch((error) => {
-      throw error.status === 412 ? new Error('This topic already exists.') : error;
-    });
+    await create(`topics/${path}`, { json: settings }, 'topic');
     location.hash = `#/topics/${path}`;
   });
-  where.setSelectionRange(where.value.length, where.value.length);
+  const end = where.input.value.length;
+  where.input.setSelectionRange(end, end);
 }
 
 /** @param {string} line */
@@ -51,11 +42,13 @@ export function publish(path, done) {
     h('label', {}, 'Headers, one on each line', headers),
   ];
   form(`Publish to ${shown(topic)}`, fields, 'Publish', async () => {
-    const { offset } = await post(`${topic === path ? 'messages' : 'partitions'}/${topic}`, {
+    const json = {
       value: value.value,
       key: key.value || null,
       headers: headers.value.split('\n').filter(Boolean).map(header),
-    });
+    };
+    const route = `${topic === path ? 'messages' : 'partitions'}/${topic}`;
+    const { offset } = await write('POST', route, { json, adds: true });
     tell(offset === undefined ? 'Published.' : `Published at offset ${count(offset)}.`);
     done();
   });

@@ -26,11 +26,14 @@ const retention = (settings) =>
     .filter(Boolean)
     .join(', ') || 'unlimited';
 
+/** As dtctl counts it: without the messages that were deleted unread. @param {any} consumer */
+const lagOf = ({ lag, missed, queue }) => (queue ? lag : lag - missed);
+
 /** Null if there are no consumers. @param {any[]} topics @returns {number | null} */
 const largestLag = (topics) =>
   topics
     .flatMap((topic) => topic.consumers)
-    .reduce((most, consumer) => Math.max(most ?? 0, consumer.lag), null);
+    .reduce((most, consumer) => Math.max(most ?? 0, lagOf(consumer)), null);
 
 /** The points of several pasts as one. @param {any[]} pasts */
 function together(pasts) {
@@ -150,7 +153,7 @@ function drawTopic(topic, browse) {
   const rows = positions.map((/** @type {any} */ consumer) => [
     stored(consumer.name),
     count(consumer.offset),
-    count(consumer.lag),
+    count(lagOf(consumer)),
     moment(consumer.modify_time_ms),
     consumer.missed > 0
       ? h('span.bad', {}, `${count(consumer.missed)} deleted before it read them`)

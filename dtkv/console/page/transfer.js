@@ -1,9 +1,11 @@
 // Import a file into a directory, and export a directory as a file.
 
-import { ask } from './api.js';
+import { pathField } from './actions.js';
+import { ask, parse } from './api.js';
 import { download, h, tell } from './dom.js';
-import { changeList, form } from './form.js';
+import { changeList, form, preview } from './form.js';
 import { shown, unescaped } from './format.js';
+import { write } from './write.js';
 
 /** Each format, with the ending of an exported file and the names of its files. The last match wins. */
 const FORMATS = {
@@ -55,7 +57,7 @@ export function exportDirectory(directory) {
     );
     const { ending } = FORMATS[/** @type {keyof FORMATS} */ (format.value)];
     const name = unescaped(directory.split('/').at(-2) ?? 'keys');
-    download(`${name}.${ending}`, new Uint8Array(await answer.arrayBuffer()));
+    download(`${name}.${ending}`, answer.data);
   });
 }
 
@@ -63,6 +65,7 @@ export function exportDirectory(directory) {
 export function importFile(directory) {
   const format = formatField();
   const profile = profileField();
+  const where = pathField('Subdirectory, if any', 'directory', directory, '', false);
   const expand = h('input', { type: 'checkbox' });
   const prune = h('input', { type: 'checkbox' });
   const ordered = h('input', { type: 'checkbox' });
@@ -78,6 +81,7 @@ export function importFile(directory) {
   });
   const fields = [
     h('label', {}, 'File', file),
+    where.elements,
     h('label', {}, 'Format', format),
     h('label', {}, prune, 'Remove the keys that the file lacks'),
     h('label', {}, ordered, 'Keep the order of sorted names too, so that new keys come last'),
@@ -88,15 +92,20 @@ export function importFile(directory) {
   form(`Import into ${titled(directory)}`, fields, 'Show changes', async () => {
     const body = await file.files[0].arrayBuffer();
     const options = `prune=${prune.checked}&keep_order=${ordered.checked}&expand=${expand.checked}${profileParameter(profile)}`;
-    const url = `documents/${directory.slice(0, -1)}?format=${format.value}&${options}&root=${!directory}`;
-    const plan = await (await ask('PUT', `${url}&dry_run`, { body })).json();
-    if (plan.changes.length === 0) return tell('The directory already matches this file.');
+    const path = where.path().replace(/\/$/, '');
+    const url = `documents/${path}?format=${format.value}&${options}&root=${!path}`;
     const message = h('input', { maxLength: 1024, placeholder: 'Optional' });
-    const content = [h('label', {}, 'Message for the log', message), changeList(plan)];
-    form('Apply these changes?', content, 'Apply', async () => {
-      const why = message.value && `&message=${encodeURIComponent(message.value)}`;
-      await ask('PUT', `${url}&expect=${plan.token}${why}`, { body });
-      tell('Imported.');
+    await preview(async () => {
+      const plan = parse((await ask('PUT', `${url}&dry_run`, { body })).data);
+      if (plan.changes.length === 0) return void tell('The directory already matches this file.');
+      const apply = async () => {
+        const why = message.value && `&message=${encodeURIComponent(message.value)}`;
+        await write('PUT', `${url}&expect=${plan.token}${why}`, { body });
+        tell('Imported.');
+        location.hash = `#/keys/${path && `${path}/`}`;
+      };
+      const content = [h('label', {}, 'Message for the log', message), changeList(plan)];
+      return { title: 'Apply these changes?', content, verb: 'Apply', apply };
     });
   });
 }

@@ -1,7 +1,7 @@
 // The types of keys, as the node reports them for each directory.
 
 import { parent } from './format.js';
-import { forgetOnSignIn, read } from './stale.js';
+import { read } from './stale.js';
 
 const REFRESH_MS = 30000;
 const KNOWN_MAX = 2000; // directories
@@ -56,7 +56,6 @@ export const TYPES = {
 
 /** By directory, oldest first. @type {Map<string, { types: Types, dueMs: number }>} */
 const known = new Map();
-forgetOnSignIn(known);
 
 /** Whether this is the path of a `%types` key. @param {string} path */
 export const isTypesKey = (path) => /(^|\/)%25types([2-9]|[1-9]\d+)?$/.test(path);
@@ -107,8 +106,12 @@ export function recordedType(path, types) {
  * @param {string} path @param {string} [text] the value of a key
  */
 export function typeName(path, text) {
-  const types = known.get(describer(path))?.types;
-  if (path.endsWith('/')) return types?.isList ? 'list' : undefined;
-  const type = recordedType(path, types);
-  return text !== undefined && type?.fits(text) ? type.name : undefined;
+  if (path.endsWith('/')) return known.get(path)?.types.isList ? 'list' : undefined;
+  return typeOf(path, text)?.name;
+}
+
+/** The type of a key with this value, as far as it is known. @param {string} path @param {string} [text] */
+export function typeOf(path, text) {
+  const type = recordedType(path, known.get(parent(path))?.types);
+  return text !== undefined && type?.fits(text) ? type : undefined;
 }

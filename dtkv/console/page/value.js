@@ -4,19 +4,22 @@ import { moveOrCopy, setTtl } from './actions.js';
 import { ask, get, isOutage } from './api.js';
 import { badge, blank, button, download, h, stored, tell } from './dom.js';
 import { createEditor } from './editor.js';
-import { compare, form, markSecret, reason, typeSelect } from './form.js';
+import { compare, complain, form, markSecret, typeSelect } from './form.js';
 import { bytes, count, parent, shown, size, topicOf, unescaped } from './format.js';
-import { showHistory } from './history.js';
+import { bringBack, showHistory } from './history.js';
 import { drafts } from './kept.js';
 import { expireListings } from './listing.js';
 import { facts, fill, follow, heading, staleNotice } from './panel.js';
-import { loadTypes, recordedType, typeName } from './types.js';
+import { TYPES, loadTypes, recordedType, typeName, typeOf } from './types.js';
+import { write } from './write.js';
 
 const WHOLE_MAX = 256 * 1024; // bytes that can be edited
 
+const secretNote = () => blank('This value is secret.', 'Reveal it to read or edit it.');
+
 /** A note that is shown instead of a value that cannot be edited. @param {any} node */
 function description(node) {
-  if (!node.value) return blank('This value is secret.', 'Reveal it to read or edit it.');
+  if (!node.value) return secretNote();
   const { text } = node.value;
   const topic = topicOf(node);
   if (!topic) {
@@ -43,14 +46,22 @@ function description(node) {
  * Write a value, and return its index and the node's note on it.
  * @param {string} path
  * @param {any} body
- * @param {{ index: number, kind: string } | null} over what must be there
- * @param {string} [type] the key's new type, by its name in the API
+ * @param {any} over the item that must be there, or null
+ * @param {{ type?: string, secret?: boolean }} [traits] that the key gets. The type has its name in the API.
  */
-async function write(path, body, over, type) {
-  const query = [over?.kind === 'temporary' && 'keep_ttl', type && `type=${type}`].filter(Boolean);
-  const answer = await ask('PUT', `keys/${path}${query.length ? '?' : ''}${query.join('&')}`, {
+async function put(path, body, over, { type, secret } = {}) {
+  const query = [over?.kind === 'temporary' && 'keep_ttl', secret && 'secret'].filter(Boolean);
+  const route = (/** @type {any[]} */ parts) =>
+    `keys/${path}${parts.length ? '?' : ''}${parts.join('&')}`;
+  /** @type {Record<string, string>} */
+  const headers = over ? { 'If-Match': `"${over.index}"` } : { 'If-None-Match': '*' };
+  // Writing the old value again gives the key another index.
+  const fence =
+    over?.value && (() => ask('PUT', route(query), { body: bytes(over.value), headers }));
+  const answer = await write('PUT', route(type ? [...query, `type=${type}`] : query), {
     body,
-    headers: over ? { 'If-Match': `"${over.index}"` } : { 'If-None-Match': '*' },
+    headers,
+    fence,
   });
   expireListings();
   const index = Number((answer.headers.get('ETag') ?? '').replaceAll('"', ''));
@@ -70,9 +81,6 @@ async function typeWarning(path, old, text) {
     `To keep the type, write a value like ${type.example}.`,
   );
 }
-
-/** @param {unknown} error */
-const complain = (error) => tell(reason(error));
 
 /**
  * @param {HTMLElement} panel
@@ -115,6 +123,7 @@ export async function showValue(panel, path, signal, onDraft) {
     }
     if (node?.secret && isRevealed) node = await readAgain().catch(() => reading.node);
     if (node?.value && drafts.get(path)?.text === node.value.text) drafts.drop(path);
+    if (node?.secret) markDraft(true);
     await drawValue();
     drawRest();
     if (node) loadTypes(parent(path)).then(drawRest);
@@ -124,8 +133,17 @@ export async function showValue(panel, path, signal, onDraft) {
   function edited(text) {
     const draft = drafts.get(path);
     if (text === node?.value?.text) drafts.drop(path);
-    else drafts.set(path, { text, index: draft?.index ?? node?.index ?? 0 });
+    else {
+      const type = typeOf(path, node?.value?.text)?.id ?? draft?.type;
+      drafts.set(path, { index: node?.index ?? 0, secret: node?.secret, ...draft, type, text });
+    }
     if (Boolean(draft) !== Boolean(drafts.get(path))) drawRest();
+  }
+
+  /** @param {boolean} secret */
+  function markDraft(secret) {
+    const draft = drafts.get(path);
+    if (draft) drafts.set(path, { ...draft, secret });
   }
 
   async function discard() {
@@ -134,35 +152,31 @@ export async function showValue(panel, path, signal, onDraft) {
     drawRest();
   }
 
-  /**
-   * Say what was done, with a way back.
-   * @param {string} said @param {any} old @param {number | null} index of what is there now
-   * @param {string} [type] which the key has lost
-   */
-  function undoable(said, old, index, type) {
-    const over = index === null ? null : { ...old, index };
-    const undo = () => write(path, bytes(old.value), over, type).then(refresh, complain);
-    // Undoing the removal of a temporary key would make it permanent.
-    tell(said, old?.value && (over || old.kind === 'value') && button('Undo', undo));
+  /** Say what was done, with a way back if there is one. @param {string} said @param {false | (() => Promise<unknown>)} undo */
+  function undoable(said, undo) {
+    const back = () => undo && undo().then(expireListings).then(refresh, complain);
+    tell(said, undo && button('Undo', back));
   }
 
-  /** @param {any} value @param {any} old */
-  async function replace(value, old) {
+  /** @param {any} value @param {any} old @param {{ type?: string, secret?: boolean }} [source] what the value was before */
+  async function replace(value, old, source) {
     const type = recordedType(path, await loadTypes(parent(path)));
     const text =
       typeof value === 'string'
         ? value
         : new TextDecoder('utf-8', { ignoreBOM: true }).decode(value);
     const lost = type && !type.fits(text) ? type : undefined;
-    const { index, note } = await write(path, value, old, lost && 'text');
+    const kept = !old && source?.type && TYPES[source.type].fits(text) ? source.type : undefined;
+    const { index, note } = await put(path, value, old, {
+      type: lost ? 'text' : kept,
+      secret: source?.secret && !old?.secret,
+    });
     if (drafts.get(path)?.text === value) drafts.drop(path);
     await refresh();
-    undoable(
-      note ? `Saved. ${note}.` : 'Saved.',
-      old,
-      index,
-      lost?.fits(old?.value?.text ?? '') ? lost.id : undefined,
-    );
+    const traits = { type: lost?.fits(old?.value?.text ?? '') ? lost.id : undefined };
+    const undo = () => put(path, bytes(old.value), { kind: old.kind, index }, traits);
+    // The index is 0 if the key has changed again.
+    undoable(note ? `Saved. ${note}.` : 'Saved.', old?.value && index > 0 && undo);
   }
 
   /** @param {ArrayBuffer} data @param {any} old */
@@ -174,7 +188,7 @@ export async function showValue(panel, path, signal, onDraft) {
   }
 
   async function review() {
-    const draft = drafts.get(path);
+    const draft = shownDraft();
     if (!draft) return;
     const old = node;
     const retyped = await typeWarning(path, old, draft.text);
@@ -193,13 +207,16 @@ export async function showValue(panel, path, signal, onDraft) {
 
   /** @param {string} text @param {any} old */
   const save = (text, old) =>
-    replace(text, old).catch(async (refusal) => {
+    replace(text, old, drafts.get(path) ?? undefined).catch(async (refusal) => {
       if (refusal.status !== 412) throw refusal;
       const theirs = await readAgain().catch((failure) => {
         if (failure.status !== 404) throw failure;
         return null;
       });
-      conflict(text, theirs, await typeWarning(path, theirs, text));
+      if (theirs?.value?.text === text) {
+        await refresh();
+        tell('Saved.');
+      } else conflict(text, theirs, await typeWarning(path, theirs, text));
     });
 
   /** Another client was quicker. @param {string} text @param {any} theirs @param {any} warning */
@@ -228,7 +245,12 @@ export async function showValue(panel, path, signal, onDraft) {
     const type = typeSelect(typeName(path, old.value.text));
     const content = [h('label', {}, 'Type', type), draft && compare(old.value, draft)];
     form('Change the type', content, 'Save', async () => {
-      await write(path, text, { ...old, index: draft?.index ?? old.index }, type.value);
+      await put(
+        path,
+        text,
+        { ...old, index: draft?.index ?? old.index },
+        { type: type.value, secret: draft?.secret && !old.secret },
+      );
       drafts.drop(path);
       await refresh();
       tell('Saved.');
@@ -240,32 +262,50 @@ export async function showValue(panel, path, signal, onDraft) {
     return refresh();
   }
 
-  async function remove() {
-    const old = node;
-    await ask('DELETE', `keys/${path}`, { headers: { 'If-Match': `"${old.index}"` } });
+  /** @param {any} old */
+  async function remove(old) {
+    await loadTypes(parent(path));
+    const type = typeOf(path, old.value?.text)?.id;
+    const index = Number((await ask('GET', `keys/${path}?meta`)).headers.get('Dongting-Index'));
+    await write('DELETE', `keys/${path}`, { headers: { 'If-Match': `"${old.index}"` } });
     expireListings();
     await refresh();
-    undoable('Removed.', old.secret ? null : old, null);
+    const undo = async () =>
+      (await bringBack(path, index)) || put(path, bytes(old.value), null, { type });
+    // Undoing the removal of a temporary key would make it permanent.
+    undoable('Removed.', old.kind === 'value' && !old.secret && undo);
   }
 
   function askToRemove() {
+    const old = node;
     // It can be undone afterwards, but a secret value would come back without its mark.
-    if (node.kind === 'value' && !node.secret) return remove().catch(complain);
-    return form('Remove this key?', [h('p', {}, 'You cannot undo this.')], 'Remove', remove, {
-      isDanger: true,
-    });
+    if (old.kind === 'value' && !old.secret) return remove(old).catch(complain);
+    return form(
+      'Remove this key?',
+      [h('p', {}, 'You cannot undo this.')],
+      'Remove',
+      () => remove(old),
+      {
+        isDanger: true,
+      },
+    );
   }
 
-  /** The unsaved edit, unless the value is masked or the user may not read the key. */
+  const isSecret = () => node?.secret || drafts.get(path)?.secret;
+
+  /** The unsaved edit, unless it is masked or the user may not read the key. */
   const shownDraft = () =>
-    (error ? error.status === 404 || isOutage(error) : node?.value) ? drafts.get(path) : null;
+    (error ? error.status === 404 || isOutage(error) : node?.value) && (isRevealed || !isSecret())
+      ? drafts.get(path)
+      : null;
 
   async function drawValue() {
-    const isEditable = node?.value && !topicOf(node) && node.bytes <= WHOLE_MAX;
+    const isMasked = isSecret() && !isRevealed;
+    const isEditable = node?.value && !isMasked && !topicOf(node) && node.bytes <= WHOLE_MAX;
     const text = shownDraft()?.text ?? (isEditable ? node.value.text : undefined);
     if (text === undefined) {
       editor = null;
-      fill(body, node && description(node));
+      fill(body, isMasked ? secretNote() : node && description(node));
     } else if (!editor) {
       editor = await createEditor({
         name: fileName,
@@ -283,11 +323,16 @@ export async function showValue(panel, path, signal, onDraft) {
     const isGone = error?.status === 404;
     const isOwn = node && !topicOf(node);
     const type = typeName(path, node?.value?.text);
-    const restore = (/** @type {any} */ value) => replace(bytes(value), node).catch(complain);
+    const restore = (/** @type {any} */ item) =>
+      replace(bytes(item.value), node, { secret: item.secret });
     fill(
       head,
       (node || isGone || draft) &&
-        heading(path, node?.secret && badge('Secret', 'info'), draft && badge('Unsaved', 'warn')),
+        heading(
+          path,
+          isSecret() && badge('Secret', 'info'),
+          drafts.get(path) && badge('Unsaved', 'warn'),
+        ),
     );
     fill(
       notes,
@@ -306,7 +351,7 @@ export async function showValue(panel, path, signal, onDraft) {
       tools,
       editor && Object.assign(button('Save', review, '.main'), { disabled: !draft }),
       draft && button('Discard', discard),
-      node?.secret && button(node.value ? 'Hide' : 'Reveal', toggleRevealed),
+      isSecret() && button(isRevealed ? 'Hide' : 'Reveal', toggleRevealed),
       editor && node && button('Change type', chooseType),
       (node || isGone) && button('History', () => showHistory(path, refresh, restore)),
       node?.kind === 'value' && [
@@ -316,7 +361,10 @@ export async function showValue(panel, path, signal, onDraft) {
       isOwn && button('Time to live', () => setTtl(path, node, refresh)),
       isOwn &&
         button(node.secret ? 'Unmark' : 'Mark as secret', () =>
-          markSecret(path, !node.secret, refresh),
+          markSecret(path, !node.secret, () => {
+            markDraft(false); // The refresh marks it again if the key is secret.
+            return refresh();
+          }),
         ),
       node?.value && button('Download', () => download(fileName, bytes(node.value))),
       isOwn && [button('Upload', () => file.click()), button('Remove', askToRemove, '.quiet.bad')],

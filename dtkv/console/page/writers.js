@@ -3,14 +3,12 @@
 import { ask, get } from './api.js';
 import { h, stored } from './dom.js';
 import { me, ownName } from './home.js';
-import { forgetOnSignIn } from './stale.js';
 
 const KNOWN_MAX = 1000;
 const UNNAMED_MS = 10000; // By then, a keepalive may have brought the label of a session.
 
 /** @type {Map<string, Promise<any>>} */
 const known = new Map();
-forgetOnSignIn(known);
 
 /** @param {string} id @param {string | null} [name] of its principal, if the user may know it */
 export function writerLabel(id, name) {
@@ -63,7 +61,8 @@ export function namedWriter(id) {
   if (id === '1') return 'the local administrator';
   const element = h('span', {}, writerLabel(id));
   if (!Number.isSafeInteger(Number(id))) return element;
-  const find = async () => (await ask('GET', `keys/@access/writer/${id}?stale`)).text();
+  const find = async () =>
+    new TextDecoder().decode((await ask('GET', `keys/@access/writer/${id}?stale`)).data);
   lookUp(id, find).then((name) => element.replaceChildren(writerLabel(id, name)));
   return element;
 }
