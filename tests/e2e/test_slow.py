@@ -162,7 +162,7 @@ def test_an_election_counts_as_waiting_for_a_leader(workspace: Workspace) -> Non
     address = follower.wait_log(r"console at (http://[^/\s]+)").group(1)
     with urllib.request.urlopen(f"{address}/v1/slow", timeout=30) as page:
         items = json.load(page)["items"]
-    for records in (items, follower.ctl("slow", "-o", "json").records()):
+    for records in (items, follower.ctl("slow", "-o", "json", code=6).records()):
         read = slowest_refused(records, "get")
         check(read["leader_us"] > read["apply_us"], f"refused: {read}")
 
@@ -178,7 +178,9 @@ def test_a_write_that_a_lone_leader_gave_up_waited_for_a_quorum(workspace: Works
     check(ran.code != 0, "there is no quorum")
     stages = traced(ran.err)
     check(stages.get("quorum", 0) + stages.get("leader", 0) > stages.get("apply", 0) + 100, ran.err)
-    write = slowest_refused(leader.ctl("slow", "-o", "json").records(), "put")
+    ran = leader.ctl("slow", "-o", "json", code=6)
+    check_equal(ran.err.count("was left out"), 2, ran.err)
+    write = slowest_refused(ran.records(), "put")
     check(write["quorum_us"] > write["apply_us"], f"refused: {write}")
 
 

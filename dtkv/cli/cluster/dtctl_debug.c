@@ -291,6 +291,7 @@ static uint32_t s_connect_all (s_bundle_t *self)
             answer++;
         } else {
             const char *why = roster->work.unreached;
+            dtctl_complain ("note: node %" PRIu32 " was left out: it does not answer", node->id);
             s_section (self, node, "identity");
             dt_buffer_printf (&self->text, "the node does not answer at %s%s%s\n", node->service,
                               *why ? ": " : "", why);
@@ -343,6 +344,7 @@ static int s_bundle (dtctl_t *self, const char *name)
         uint32_t answer = s_connect_all (&bundle);
         s_add_all (&bundle);
         rc = s_write (&bundle, name);
+        rc = rc == 0 && answer == 0 ? DTCTL_EXIT_UNAVAILABLE : rc;
         if (rc == 0 && strcmp (name, "-") != 0) {
             dtctl_output_simple (
                 self->out, "%s: %zu bytes of diagnostics about %" PRIu32 " of %" PRIu32 " nodes\n",

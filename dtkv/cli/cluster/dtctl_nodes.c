@@ -106,7 +106,7 @@ int dtctl_nodes_begin_all (dtctl_nodes_t *self, dtctl_t *ctl)
     if (rc == 0 && ctl->group == 0) {
         admin_cluster_t view = {0};
         admin_roster_add_admitted (&self->roster, &view);
-        (void) admin_roster_tell_left_out (&self->roster, &view);
+        self->lacks_nodes = admin_roster_tell_left_out (&self->roster, &view) != 0;
         admin_cluster_deinit (&view);
     }
     return rc;

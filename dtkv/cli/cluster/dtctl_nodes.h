@@ -12,6 +12,7 @@ typedef struct {
     dtctl_t *ctl;
     dtctl_caller_t caller;
     admin_roster_t roster;
+    bool lacks_nodes; // dtctl_nodes_begin_all has said that it left some out.
 } dtctl_nodes_t;
 
 // Work on a group that prints a line for what becomes of it on each node. `caller` is dtctl's.

@@ -61,22 +61,21 @@ static void s_show (dtctl_t *self, const admin_slow_item_t *item)
     dtctl_output_end (self->out);
 }
 
-// Ask each node. 0, or the exit code if none could be asked.
+// Ask each node. Returns the exit code.
 static int s_gather (const admin_roster_t *roster, admin_slow_t *items)
 {
     admin_cluster_source_t source = roster->work.caller->cluster;
     source.group = roster->work.caller->group;
-    int rc = DTCTL_EXIT_UNAVAILABLE;
+    int rc = 0;
     for (uint32_t i = 0; i < roster->count; i++) {
         const dt_group_node_t *node = &roster->nodes[i];
         const int code = admin_slow_ask (items, &source, node);
         if (code == DT_DENIED) {
             return dtctl_fail_right ("slow", dt_bytes (NULL, 0), code, "operate");
         }
-        if (code == DT_SUCCESS) {
-            rc = 0;
-        } else {
-            dtctl_complain ("node %" PRIu32 ": %s", node->id, dt_code_text (code));
+        if (code != DT_SUCCESS) {
+            rc = DTCTL_EXIT_UNAVAILABLE;
+            dtctl_complain ("node %" PRIu32 " was left out: %s", node->id, dt_code_text (code));
         }
     }
     return rc;
@@ -90,12 +89,12 @@ static int dtctl_slow (dtctl_t *self)
     admin_slow_t items = {0};
     rc = rc == 0 ? dtctl_nodes_begin_all (&nodes, self) : rc;
     rc = rc == 0 ? s_gather (&nodes.roster, &items) : rc;
-    for (size_t i = 0; i < items.count && i < count && rc == 0; i++) {
+    for (size_t i = 0; i < items.count && i < count; i++) {
         s_show (self, &items.items[i]);
     }
     free (items.items);
     admin_roster_deinit (&nodes.roster);
-    return rc;
+    return rc == 0 && nodes.lacks_nodes ? DTCTL_EXIT_UNAVAILABLE : rc;
 }
 
 // clang-format off
@@ -111,6 +110,7 @@ const dtctl_command_t dtctl_command_slow = {
     "one line per request, slowest first: the time, the latency, the node, the operation, and the\n"
     "milliseconds spent in each stage. Requests that were processed together share one line.\n"
     "The stages add up to the time in the node. With --group, only that group and its nodes count.\n"
+    "If a node cannot be asked, the command names it, prints the rest, and exits with code 6.\n"
     "\n"
     "  dtctl slow\n"
     "  dtctl slow -o json | jq 'select(.took_us > 100000)'\n",
