@@ -219,6 +219,7 @@ def test_bad_input_writes_nothing(workspace):
         ("a --backup-dir /var/lib/dongting/node/b", "cannot keep files"),
         ("a --backup-dir /b --backup-every 6", "with a unit"),
         ("a --backup-every 1h", "needs --backup-dir"),
+        ("a --backup-dir /b --backup-upload >(cat)", "could fail unnoticed"),
         ("a --backup-upload cat", "needs --backup-dir"),
         ("a --backup-dir /b --backup-upload \"'", "one kind of quotes"),
         ("a --backup-dir /b --backup-encrypt-to 123", "--backup-encrypt-to: give a public key"),

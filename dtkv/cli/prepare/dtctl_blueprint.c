@@ -61,9 +61,9 @@ static void s_write_backups (const dtctl_blueprint_t *self, dt_buffer_t *out)
     if (self->backup_every) {
         dt_buffer_printf (out, "backup-every = %s\n", self->backup_every);
     }
-    if (self->backup_upload) {
-        const char quote = strchr (self->backup_upload, '"') ? '\'' : '"';
-        dt_buffer_printf (out, "backup-upload = %c%s%c\n", quote, self->backup_upload, quote);
+    if (self->upload_command) {
+        const char quote = strchr (self->upload_command, '"') ? '\'' : '"';
+        dt_buffer_printf (out, "backup-upload = %c%s%c\n", quote, self->upload_command, quote);
     }
     for (size_t i = 0; i < self->recipients_count; i++) {
         char key[CURVE_KEY_TEXT_BYTES];

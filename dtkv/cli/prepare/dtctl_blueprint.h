@@ -12,7 +12,7 @@
 
 enum { DTCTL_BLUEPRINT_HOSTS_MAX = 9 };
 
-// The texts are borrowed, and none contains a line break. Only backup_upload has quotes, of one kind.
+// The texts are borrowed, and none contains a line break. Only upload_command has quotes, of one kind.
 typedef struct {
     const char *hosts[DTCTL_BLUEPRINT_HOSTS_MAX]; // Names or addresses, without brackets.
     size_t hosts_count;
@@ -21,9 +21,9 @@ typedef struct {
     unsigned gateway_port; // 0: there are no gateways.
     curve_key_t admin, gateway;
     bool has_console, has_zmq_api, has_certificates, has_audit;
-    bool is_in_place;                                      // Paths are relative to a host's folder.
-    const char *backup_dir, *backup_every, *backup_upload; // May be NULL.
-    curve_key_t recipients[BACKUP_RECIPIENTS_MAX];         // Of the backups.
+    bool is_in_place; // Paths are relative to a host's folder.
+    const char *backup_dir, *backup_every, *upload_command; // May be NULL.
+    curve_key_t recipients[BACKUP_RECIPIENTS_MAX];          // Of the backups.
     size_t recipients_count;
 } dtctl_blueprint_t;
 

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/backup/backup_pipeline.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/prepare/dtctl_blueprint.h"
@@ -176,11 +177,17 @@ static int s_take_backups (dtctl_t *self, dtctl_blueprint_t *blueprint)
                   !strpbrk (every, "smhd"))) {
         return dtctl_usage (self, "--backup-every needs a duration with a unit, such as 6h or 1d");
     }
-    const char *upload = blueprint->backup_upload = dtctl_args_value (&self->args, "backup-upload");
+    const char *upload = blueprint->upload_command =
+        dtctl_args_value (&self->args, "backup-upload");
     if (upload &&
         (!*upload || strpbrk (upload, "\r\n") || (strchr (upload, '"') && strchr (upload, '\'')))) {
         return dtctl_usage (self, "--backup-upload needs a command of one line, with at most one "
                                   "kind of quotes; put a longer one into a script");
+    }
+    if (upload && backup_pipeline_hides_failure (upload, true)) {
+        return dtctl_usage (self,
+                            "--backup-upload: a stage of this command could fail unnoticed; "
+                            "write a plain pipeline, without an inner shell, <(...) or >(...)");
     }
     if (upload && !strstr (upload, "DONGTING_BACKUP") && strpbrk (upload, " >")) {
         dtctl_complain ("note: --backup-upload does not mention $DONGTING_BACKUP, so each backup "

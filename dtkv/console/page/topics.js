@@ -26,7 +26,7 @@ const retention = (settings) =>
     .filter(Boolean)
     .join(', ') || 'unlimited';
 
-/** As dtctl counts it: without the messages that were deleted unread. @param {any} consumer */
+/** The lag, without the messages that were deleted unread. @param {any} consumer */
 const lagOf = ({ lag, missed, queue }) => (queue ? lag : lag - missed);
 
 /** Null if there are no consumers. @param {any[]} topics @returns {number | null} */
