@@ -103,8 +103,11 @@ def test_a_lock_that_cannot_be_reached_is_not_said_to_be_held(workspace):
     cluster.ctl("mount", "far", "2")
     cluster.nodes[3].kill()
     lock = ("lock", "far.lock", "--wait", "300ms", "--", "true")
+    waiter = cluster.nodes[1].ctl_start("--timeout", "2s", *lock[:2], "--", "true")
     said = cluster.nodes[1].ctl("--timeout", "2s", *lock, code=4).err
     check("quorum" in said and "who holds it" not in said, said)
+    said = waiter.stderr.readline().decode()
+    check("cannot be reached" in said and "still trying" in said, said)
 
 
 def test_a_pipeline_is_detached_as_the_message_advises(workspace):

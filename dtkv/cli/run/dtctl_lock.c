@@ -139,36 +139,22 @@ static bool s_waits_for_itself (const s_run_t *self)
     return waits;
 }
 
-static int s_probe (const s_run_t *self, dt_result_t **result_p)
+// A waiter cannot tell a held lock from a group that does not serve it, but a read of the lock can.
+// Returns whether the lock is unreachable, after complaining.
+static bool s_tell_if_unreachable (const s_run_t *self)
 {
     const dtctl_t *ctl = self->ctl;
     const dt_call_options_t options = {
         .timeout_ms = ctl->timeout_ms < S_PROBE_MS ? ctl->timeout_ms : S_PROBE_MS};
-    return dt_client_get (ctl->client, self->options.path, &options, result_p);
-}
-
-// An interrupted unmount looks like a move, and would keep the waiter waiting for ever in silence.
-static void s_tell_if_switching (const s_run_t *self)
-{
     dt_result_t *result = NULL;
-    (void) s_probe (self, &result);
-    if (client_result_is_switching (result)) {
-        dtctl_complain ("lock %s: %.*s; still trying", self->ctl->args.arguments[0],
-                        (int) result->message.bytes, (const char *) result->message.data);
-    }
-    dt_result_free (&result);
-}
-
-// A wait also times out if the lock's group does not serve it. A read of the lock shows the cause.
-// Returns whether there is one, after complaining.
-static bool s_tell_if_unreachable (const s_run_t *self)
-{
-    const dtctl_t *ctl = self->ctl;
-    dt_result_t *result = NULL;
-    const int code = s_probe (self, &result);
-    const bool is_unreachable =
-        code == DT_MOVED || dtctl_exit_of_result (code, result) == DTCTL_EXIT_UNAVAILABLE;
-    if (is_unreachable) {
+    const int code = dt_client_get (ctl->client, self->options.path, &options, &result);
+    const bool is_unreachable = code == DT_MOVED || client_result_is_switching (result) ||
+                                dtctl_exit_of_result (code, result) == DTCTL_EXIT_UNAVAILABLE;
+    if (is_unreachable && self->wait_ms == DT_WAIT_FOREVER) {
+        const dt_bytes_t cause = client_result_cause (code, result);
+        dtctl_complain ("lock %s cannot be reached: %.*s; still trying", ctl->args.arguments[0],
+                        (int) cause.bytes, (const char *) cause.data);
+    } else if (is_unreachable) {
         dtctl_complain ("lock %s: not acquired in time, and the lock cannot be reached",
                         ctl->args.arguments[0]);
         (void) dtctl_fail ("lock", self->options.path, code, result);
@@ -198,7 +184,7 @@ static int s_acquire (s_run_t *self)
             return DTCTL_EXIT_SIGNAL;
         }
         if (self->wait_ms == DT_WAIT_FOREVER && dtctl_now_ms () >= remind_ms) {
-            s_tell_if_switching (self);
+            (void) s_tell_if_unreachable (self);
             remind_ms = dtctl_now_ms () + S_REMIND_MS;
         }
     }
