@@ -189,12 +189,11 @@ START_TEST (a_group_takes_back_a_part_and_redirects_the_rest)
 }
 END_TEST
 
-START_TEST (a_sharded_tree_has_a_newer_format_at_level_13)
+START_TEST (a_tree_with_a_mount_point_has_a_newer_format)
 {
+    ck_assert_uint_lt (s_snapshot_version (s_one), DTKV_SNAPSHOT_ONE_TREE);
     s_pass_through ();
-    ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_VERSION);
-    dtkv_store_agree (s_two->store, &(dtkv_agreed_t){.quotas = true, .has_level_13 = true});
-    ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_ONE_TREE);
+    ck_assert_uint_eq (s_snapshot_version (s_one), DTKV_SNAPSHOT_ONE_TREE);
 }
 END_TEST
 
@@ -210,7 +209,7 @@ START_TEST (the_mark_is_back_when_the_last_part_has_left_or_does_not_come)
     s_move_all ("app.db", 2, 3, 3);
     ASSERT_MOVED (s_two, "app.db.k", "[\"app\" 0]");
     ck_assert_uint_eq (dtkv_store_nodes (s_two->store), 1);
-    ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_VERSION);
+    ck_assert_uint_eq (s_tree (s_two)->mounts.border_bytes, 0);
 }
 END_TEST
 
@@ -266,7 +265,7 @@ START_TEST (a_refused_part_leaves_the_mark_in_place)
     }
     ck_assert_int_eq (s_begin ("app.db", (dtkv_subtree_groups_t){3, 2, 0}), DTKV_BAD_CHANGE);
     ASSERT_MOVED (s_two, "app.db.k", "[\"app\" 0]");
-    ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_VERSION);
+    ck_assert_uint_eq (s_tree (s_two)->mounts.border_bytes, 0);
 }
 END_TEST
 
@@ -375,7 +374,7 @@ START_TEST (a_cancelled_move_leaves_no_border_where_no_client_can_be_misled)
     ck_assert_int_eq (s_copy (), 0);
     s_cancel ();
     ck_assert_uint_eq (dtkv_store_nodes (s_two->store), 3);
-    ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_VERSION);
+    ck_assert_uint_eq (s_tree (s_two)->mounts.border_bytes, 0);
 }
 END_TEST
 
@@ -473,7 +472,7 @@ int main (void)
     TCase *tcase = tcase_create ("facts");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_group_takes_back_a_part_and_redirects_the_rest);
-    tcase_add_test (tcase, a_sharded_tree_has_a_newer_format_at_level_13);
+    tcase_add_test (tcase, a_tree_with_a_mount_point_has_a_newer_format);
     tcase_add_test (tcase, the_mark_is_back_when_the_last_part_has_left_or_does_not_come);
     tcase_add_test (tcase, a_child_of_a_part_leaves_and_comes_back);
     tcase_add_loop_test (tcase, a_part_can_be_unmounted, 0, 3);

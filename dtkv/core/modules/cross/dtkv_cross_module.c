@@ -63,10 +63,7 @@ static int s_admit_switch (dtkv_stepping_t *stepping)
 
 static void s_format (const dtkv_store_t *store, dtkv_header_t *header)
 {
-    // dtctl 0.3.0 looks like a supported client, but its backup could split a transaction across groups.
-    // It refuses this format.
-    const bool is_sharded = store->tree.has_level_13 && store->tree.mounts.count > 0;
-    if (is_sharded || !dtkv_holds_is_empty (&store->tree.cross->holds)) {
+    if (!dtkv_holds_is_empty (&store->tree.cross->holds)) {
         dtkv_header_require (header, DTKV_SNAPSHOT_ONE_TREE);
     }
 }

@@ -117,7 +117,9 @@ static void s_revive (dtkv_store_t *store, uint64_t index, uint64_t rise)
 
 static void s_format (const dtkv_store_t *store, dtkv_header_t *header)
 {
-    if (store->tree.mounts.border_bytes > 0 || store->tree.migration->line.bytes > 0) {
+    // dtctl 0.3.0 looks like a supported client, but its backup could split a transaction across groups.
+    // It refuses this format.
+    if (store->tree.mounts.count > 0 || store->tree.mounts.border_bytes > 0 || store->tree.migration->line.bytes > 0) {
         dtkv_header_require (header, DTKV_SNAPSHOT_ONE_TREE);
     }
 }
