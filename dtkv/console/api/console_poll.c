@@ -13,6 +13,7 @@
 enum {
     PAGE_BYTES = 1 << 20,        // A longer answer takes no further write.
     ANSWER_BYTES_MAX = 24 << 20, // One write, or the state, may take so much.
+    SHORT_CURSOR_BYTES = 256,    // Such a cursor is written after every event.
     PATIENCE_MS = 5000,          // For the confirmation, if there is nothing to report,
     GATHER_MS = 200,             // and otherwise.
 };
@@ -24,6 +25,7 @@ typedef struct {
     console_watching_t watching; // Its cursor follows the first `whole_bytes` of the answer.
     dt_watch_t *watch;
     size_t whole_bytes;
+    bool is_behind;        // The answer has whole events beyond those.
     bool has_news;         // Changes, or the first cursor.
     uint64_t confirmation; // That it waits for; 0 until a node serves the watch.
     bool has_asked;        // It has sent a request for that confirmation.
@@ -113,6 +115,7 @@ static bool s_is_full (const s_poll_t *self)
     return self->failure || self->whole_bytes > PAGE_BYTES;
 }
 
+static void s_advance (s_poll_t *self);
 static void s_make_due (void *argument);
 static void s_start (console_call_t *call);
 
@@ -140,6 +143,9 @@ static void s_decide (void *argument)
     self->is_due = false;
     if (self->is_encoding) {
         return;
+    }
+    if (self->is_behind) {
+        s_advance (self);
     }
     if (self->failure == DT_COMPACTED && self->confirmation == 0 && !self->has_retried) {
         s_close_watch (self);
@@ -182,6 +188,7 @@ static void s_advance (s_poll_t *self)
 {
     dt_buffer_t *cursor = &self->watching.cursor;
     const size_t old_bytes = cursor->bytes;
+    self->is_behind = false;
     if (!self->failure) {
         client_watch_write_cursor (self->watch, cursor);
     }
@@ -191,6 +198,17 @@ static void s_advance (s_poll_t *self)
         cursor->bytes -= old_bytes;
         memmove (cursor->data, cursor->data + old_bytes, cursor->bytes);
         dt_buffer_append (cursor, "", 1);
+    }
+}
+
+// The same, but a cursor of many mount points waits until the answer has grown by as much, or the turn ends.
+static void s_advance_soon (s_poll_t *self)
+{
+    const size_t cursor_bytes = self->watching.cursor.bytes;
+    self->is_behind = true;
+    if (cursor_bytes <= SHORT_CURSOR_BYTES ||
+        self->call->answer->body.bytes - self->whole_bytes >= cursor_bytes) {
+        s_advance (self);
     }
 }
 
@@ -236,7 +254,7 @@ static void s_on_encoded (console_call_t *call)
 {
     s_poll_t *self = call->state;
     self->is_encoding = false;
-    s_advance (self);
+    s_advance_soon (self);
     s_make_due (self);
 }
 
@@ -259,6 +277,9 @@ static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_
     console_call_t *call = self->call;
     self->changes = event->changes;
     self->index = event->index;
+    if (self->is_behind && event->kind >= DT_WATCH_AWAY) { // A failure would keep the cursor back.
+        s_advance (self);
+    }
     if (event->kind == DT_WATCH_READY) {
         self->away = 0;
         // A cursor without a group may have another group's index, which proves nothing here.
@@ -285,7 +306,7 @@ static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_
                          s_encode_on_loop, call);
     } else {
         s_encode (self);
-        s_advance (self);
+        s_advance_soon (self);
     }
     s_make_due (self);
 }
