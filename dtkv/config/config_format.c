@@ -452,9 +452,13 @@ int config_load (const config_limits_t *limits, const config_options_t *options,
     rc = rc ? rc : s_check_marks (&reader, format, &text);
     rc = rc ? rc : s_prepare (&reader, format, &text);
     const bool is_text = rc == 0;
+    const size_t noted_bytes = options->notes ? options->notes->bytes : 0;
     rc = rc ? rc : s_read (&reader, format);
     if (rc != 0 && is_text && !reader.is_too_big) {
         config_blame_invisible (&reader, s_read_again);
+        if (options->notes) { // They say how things are stored, but nothing is.
+            options->notes->bytes = noted_bytes;
+        }
     }
     rc = rc ? rc : s_finish (&reader);
     if (rc == 0) {
