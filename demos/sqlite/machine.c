@@ -162,8 +162,9 @@ static void s_snapshot_end (dt_machine_snapshot_t **snapshot_p)
 static int s_restore_begin (dt_machine_t *machine)
 {
     database_t *self = (database_t *) machine;
+    const int code = pages_forget (pages_of (self->db));
     s_close (machine);
-    self->restored = fopen (self->path, "we");
+    self->restored = code ? NULL : fopen (self->path, "we");
     return self->restored ? 0 : s_fail (strerror (errno));
 }
 

@@ -3,6 +3,9 @@
 // file. After a crash, the copying is repeated if `changes` is there. Whatever has not been committed
 // comes again from Raft's log.
 //
+// A page whose write the disk has lost still has a valid checksum. So a commit also puts the checksums of
+// its pages into the file `checksums`, which has 0 for pages that no commit has written.
+//
 // Pages that a commit overwrites before an open snapshot has read them wait in the file `overwritten`.
 
 #include "pages.h"
@@ -37,7 +40,7 @@ typedef struct {
 
 struct pages {
     sqlite3_file file;
-    int fd, directory;
+    int fd, checksums, directory;
     int64_t bytes; // The size that SQLite sees.
     side_file_t changes, overwritten;
     int64_t snapshot_at, snapshot_end; // What the snapshot has yet to read.
@@ -95,6 +98,22 @@ static int s_verify (const record_t *record)
                : s_fail ("a page of the database is damaged");
 }
 
+static int64_t s_checksum_position (const record_t *record)
+{
+    return record->offset / PAGE_BYTES * PAGE_CHECKSUM_BYTES;
+}
+
+static int s_verify_latest (const pages_t *self, const record_t *record)
+{
+    uint64_t latest = 0;
+    if (pread (self->checksums, &latest, sizeof latest, s_checksum_position (record)) < 0) {
+        return s_fail (strerror (errno));
+    }
+    return latest == 0 || memcmp (record->page + CONTENT_BYTES, &latest, sizeof latest) == 0
+               ? SQLITE_OK
+               : s_fail ("a page of the database is damaged: it is not the one last written");
+}
+
 static int64_t s_position (size_t slot)
 {
     return (int64_t) ((slot - 1) * sizeof (record_t));
@@ -117,8 +136,9 @@ static int s_load (const pages_t *self, const side_file_t *side, record_t *recor
     const uint32_t slot = s_slot (side, record->offset);
     const int64_t position =
         slot ? s_position (slot) + (int64_t) offsetof (record_t, page) : record->offset;
-    const int code = s_get (slot ? side->fd : self->fd, record->page, PAGE_BYTES, position);
-    return code ? code : s_verify (record);
+    int code = s_get (slot ? side->fd : self->fd, record->page, PAGE_BYTES, position);
+    code = code ? code : s_verify (record);
+    return code || slot ? code : s_verify_latest (self, record);
 }
 
 static int s_keep (const pages_t *self, side_file_t *side, const record_t *record)
@@ -181,11 +201,14 @@ static int s_install (pages_t *self, int fd)
             break;
         }
         if (s_keep_for_snapshot (self, record.offset) ||
-            s_put (self->fd, record.page, PAGE_BYTES, record.offset)) {
+            s_put (self->fd, record.page, PAGE_BYTES, record.offset) ||
+            s_put (self->checksums, record.page + CONTENT_BYTES, PAGE_CHECKSUM_BYTES,
+                   s_checksum_position (&record))) {
             return SQLITE_IOERR;
         }
     }
-    return fdatasync (self->fd) || unlinkat (self->directory, s_committed_name, 0)
+    return fdatasync (self->fd) || fdatasync (self->checksums) ||
+                   unlinkat (self->directory, s_committed_name, 0)
                ? s_fail (strerror (errno))
                : SQLITE_OK;
 }
@@ -208,6 +231,11 @@ int pages_commit (pages_t *self)
     code = code ? code : s_install (self, changes->fd);
     s_discard (self, changes);
     return code;
+}
+
+int pages_forget (pages_t *self)
+{
+    return ftruncate (self->checksums, 0) ? s_fail (strerror (errno)) : SQLITE_OK;
 }
 
 void pages_snapshot_begin (pages_t *self)
@@ -327,6 +355,7 @@ static int s_close (sqlite3_file *file)
     s_discard (self, &self->changes);
     s_discard (self, &self->overwritten);
     close (self->fd);
+    close (self->checksums);
     close (self->directory);
     return SQLITE_OK;
 }
@@ -372,7 +401,10 @@ static int s_open (sqlite3_vfs *vfs, const char *path, sqlite3_file *file, int f
                       .changes = {"changes.new", -1},
                       .overwritten = {"overwritten", -1}};
     self->fd = self->directory < 0 ? -1 : open (path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (self->fd < 0 || s_recover (self)) {
+    self->checksums =
+        self->fd < 0 ? -1
+                     : openat (self->directory, "checksums", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (self->checksums < 0 || s_recover (self)) {
         return s_fail (strerror (errno));
     }
     if (opened) {

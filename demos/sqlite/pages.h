@@ -21,6 +21,9 @@ pages_t *pages_of (sqlite3 *db);
 // Store all that SQLite has written, atomically and durably. Returns SQLite's code.
 int pages_commit (pages_t *self);
 
+// Call this before you replace the database file. Returns SQLite's code.
+int pages_forget (pages_t *self);
+
 // A snapshot has the pages of the last commit, whatever is committed while it is read. `next` returns
 // SQLITE_OK with a page, SQLITE_DONE after the last one, or an error.
 void pages_snapshot_begin (pages_t *self);

@@ -1,12 +1,14 @@
 // The state machine of demos/sqlite, and what dt_machine_check finds in machines on disk.
 
 #include <check.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "demos/sqlite/pages.h"
 #include "demos/sqlite/script.h"
 #include "demos/sqlite/sql.h"
 #include "raft/machine/dt_machine_check.h"
@@ -466,6 +468,27 @@ START_TEST (a_changed_byte_gets_into_no_answer_and_no_snapshot)
 }
 END_TEST
 
+START_TEST (a_page_whose_write_was_lost_gets_into_no_answer_and_no_snapshot)
+{
+    enum { ROW_OFFSET = 2 * PAGE_BYTES };
+    char old[PAGE_BYTES];
+    ck_assert_int_eq (s_open (), 0);
+    s_apply ("CREATE TABLE t (v); INSERT INTO t VALUES ('old')");
+    s_commit ();
+    const int fd = open (s_path, O_RDWR);
+    ck_assert_int_eq (pread (fd, old, sizeof old, ROW_OFFSET), sizeof old);
+    s_apply ("UPDATE t SET v = 'new'");
+    s_commit ();
+    s_close ();
+    ck_assert_int_eq (pwrite (fd, old, sizeof old, ROW_OFFSET), sizeof old);
+    close (fd);
+    ck_assert_int_eq (s_open (), 0);
+    ck_assert_ptr_nonnull (strstr (s_ask ("SELECT v FROM t"), "not the one last written"));
+    ck_assert_ptr_nonnull (strstr (s_snapshot_failure (), "not the one last written"));
+    s_finish ();
+}
+END_TEST
+
 START_TEST (pages_that_were_freed_before_their_first_write_have_checksums)
 {
     ck_assert_int_eq (s_open (), 0);
@@ -556,6 +579,7 @@ int main (void)
     tcase_add_loop_test (tcase, replicas_that_compute_other_rows_get_other_digests, 0,
                          sizeof s_timed / sizeof *s_timed);
     tcase_add_test (tcase, a_changed_byte_gets_into_no_answer_and_no_snapshot);
+    tcase_add_test (tcase, a_page_whose_write_was_lost_gets_into_no_answer_and_no_snapshot);
     tcase_add_test (tcase, pages_that_were_freed_before_their_first_write_have_checksums);
     tcase_add_loop_test (tcase, a_truncated_file_does_not_open, 0, 2);
     tcase_add_loop_test (
