@@ -43,6 +43,40 @@ async function aRevokedTokenLeavesNothing() {
   await see(/token/, page.getByRole('alert'));
 }
 
+async function anExpiredTokenLeavesNothingWhileTheNodeIsSilent() {
+  await page.bringToFront();
+  await press('Sign out');
+  await signIn(await dtctl('token', 'new', 'shop', '--ttl', '1h', '--name', 'short'));
+  await page.clock.install();
+  await showSecrets();
+  await page.waitForResponse('**/v1/self*');
+  await page.route('**/v1/**', (route) => route.abort());
+  const reloaded = page.waitForEvent('load');
+  await page.clock.fastForward('01:00:00');
+  await reloaded;
+  assert.doesNotMatch(await everything(), /hunter|dtt_\w/);
+  await page.unrouteAll();
+  await page.reload();
+  await see('The token has expired.');
+}
+
+async function aViewWaitsForTheNodeAndForItsUser() {
+  await open('locks');
+  await see('Live, read at');
+  await page.route('**/v1/quotas/**', () => {});
+  await page.goto(`${setup.address}#/quotas`);
+  await see('Waiting for the node');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+
+  await page.route('**/v1/self*', (route) => route.abort());
+  await page.goto(`${setup.address}#/watch`);
+  await page.reload();
+  await see('needs watch');
+  await page.unrouteAll();
+  await see('Signed in as');
+  await see('Waiting for changes.');
+}
+
 async function aRevokedPermissionLeavesOnlyPermittedDrafts() {
   await signIn();
   await open('keys/shop/name');
@@ -87,6 +121,8 @@ await run([
   signingOutLeavesNothing,
   aRevokedTokenLeavesNothing,
   aRevokedPermissionLeavesOnlyPermittedDrafts,
+  aViewWaitsForTheNodeAndForItsUser,
   aRenameOutOfVersionsAsksFirst,
   anyNumberOfTabsWorks,
+  anExpiredTokenLeavesNothingWhileTheNodeIsSilent, // It moves the clock.
 ]);

@@ -1,5 +1,5 @@
 // Writes do what was shown, once, and their outcome is told. SETUP (user.js) also has `top`: a directory
-// that keeps versions, and in which the user may do everything.
+// that keeps versions, and in which the user may do everything. `numbered`: the user has a place for markers.
 
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
@@ -173,8 +173,9 @@ async function aLostReplyCausesNoConflictAndNoDuplicate() {
   await open(`topics/${top}/mail`);
   await press('Publish');
   await loseReply();
-  await confirm('Publish');
-  await see('Published');
+  await press('Publish', dialog);
+  await see(setup.numbered ? 'Published' : 'It is not known whether the write took effect');
+  if (!setup.numbered) await page.keyboard.press('Escape');
   assert.equal(await end(), before + 1);
   await page.unrouteAll();
 }
@@ -256,10 +257,10 @@ await run([
   aRevertDoesOnlyWhatItShowed,
   aRemovalDoesOnlyWhatItShowed,
   directoriesAreMadeAndKeepTheirHistory,
-  noMarkerIsLeftAmongTheKeysThatWereEdited,
   onlyTheDeadLettersThatWereCountedGo,
   aTimerThatWasSetAgainIsShownAgain,
   aLostReplyCausesNoConflictAndNoDuplicate,
   aCancelledWriteCannotArriveLater,
+  noMarkerIsLeftAmongTheKeysThatWereEdited,
   aLargeWriteSaysWhatIsLeftOut,
 ]);

@@ -35,7 +35,7 @@ def test_an_administrator_writes_to_a_mounted_subtree_over_https(workspace):
     guarded.admin("mkdir", "far.app")
     guarded.admin("versions", "far.app", "--count", "20")
     address = console_url(guarded.cluster.nodes[1]) + "/"
-    browse(guarded, "writes.js", address, "admin", top="far/app")
+    browse(guarded, "writes.js", address, "admin", top="far/app", numbered=True)
 
 
 def test_a_team_writes_behind_a_proxy(workspace):

@@ -81,6 +81,11 @@ void console_self (console_call_t *call)
     const dt_bytes_t name = console_call_keep (call, node.value);
     json_t *answer = json_pack ("{s:o, s:o}", "writer", s_show_writer (call, name), "principal",
                                 name.bytes ? console_json_text (name) : json_null ());
+    const int64_t expires_ms = (int64_t) console_clients_expiry (call->clients, call->client);
+    if (expires_ms != 0) {
+        json_object_set_new (answer, "expires_in_ms",
+                             json_integer (expires_ms - call->env->wall_ms (call->env)));
+    }
     console_caller_t caller;
     access_rule_t rule = access_rule (&caller.base, DTKV_ACCESS_PATH_WHO, name);
     if (console_caller_init_without_turn (&caller, call) &&

@@ -5,9 +5,10 @@ import { showBanner } from './banner.js';
 import { showChanges } from './changes.js';
 import { showCluster } from './cluster.js';
 import { blank, button, h, icon, stored } from './dom.js';
-import { home, learnMe, me } from './home.js';
+import { home, identity, learnMe, me } from './home.js';
 import { showKeys } from './keys.js';
 import { showLocks, showQuotas, showSessions, showUsage } from './lists.js';
+import { LATE_MS } from './live.js';
 import { showQueues } from './queues.js';
 import { signIn } from './sign-in.js';
 import { showSlow } from './slow.js';
@@ -98,8 +99,16 @@ async function show() {
   showAccount(view);
   /** @type {HTMLElement} */ (who.parentElement).hidden = !key.known();
   main.setAttribute('aria-busy', 'true');
+  // The last view has stopped refreshing, so it must not stay for long.
+  const late = setTimeout(() => {
+    if (signal.aborted) return;
+    keepScroll();
+    shownHash = null;
+    main.replaceChildren(blank(title, h('p', {}, 'Waiting for the node…')));
+  }, LATE_MS);
   await learnMe(signal);
   if (signal.aborted) return;
+  if (!me.isKnown) identity.addEventListener('known', show, { signal });
   if (asked === '' && !me.operate) {
     location.replace(`#/keys/${home()}`);
     return;
@@ -120,6 +129,7 @@ async function show() {
       button('Try again', show),
     );
   }
+  clearTimeout(late);
   if (signal.aborted) return;
   keepScroll();
   shownHash = location.hash;

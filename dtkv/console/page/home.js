@@ -1,11 +1,12 @@
 // The signed-in principal and the subtrees in which it has permissions. The node still checks every request.
 
-import { get, isOutage } from './api.js';
+import { get, isOutage, restartWith } from './api.js';
 import { canonical, inOrder } from './format.js';
 import { restartWithDrafts } from './kept.js';
 
 const PATIENCE_MS = 2000;
 const ITEMS_MAX = 10000;
+const TIMER_MS_MAX = 2 ** 31;
 
 /** @typedef {'list' | 'read' | 'watch' | 'write'} Right */
 /** @typedef {{ principal: string | null, writer: string | null, operate: boolean } & Record<Right, string[]>} Account */
@@ -23,6 +24,20 @@ const UNKNOWN = {
 
 export const me = { ...UNKNOWN, isKnown: false };
 
+/** Sends `known` when the node has first said who the user is. */
+export const identity = new window.EventTarget();
+
+/** @type {ReturnType<typeof setTimeout> | undefined} */
+let expiry;
+
+/** A node that does not answer cannot refuse the token. @param {number} [ms] */
+function expireIn(ms = Infinity) {
+  clearTimeout(expiry);
+  if (ms < TIMER_MS_MAX) {
+    expiry = setTimeout(() => restartWith('refusal', 'The token has expired.'), ms);
+  }
+}
+
 /** Ask the node. What the page shows may be no longer permitted, so a loss of permissions ends the visit. @param {AbortSignal} signal */
 export async function renewMe(signal) {
   const found = await get('self?write', signal);
@@ -31,6 +46,8 @@ export async function renewMe(signal) {
     found[right] = found[right].map(canonical);
   }
   Object.assign(me, found, { isKnown: true });
+  expireIn(found.expires_in_ms);
+  if (!old.isKnown) identity.dispatchEvent(new window.Event('known'));
   const hasLost = (/** @type {Right} */ right) => old[right].some((top) => !may(right, top));
   if (
     old.isKnown &&

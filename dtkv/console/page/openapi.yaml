@@ -1518,6 +1518,7 @@ components:
         watch: {type: array, items: {type: string}}
         write: {type: array, items: {type: string}}
         operate: {type: boolean}
+        expires_in_ms: {type: integer, description: Only for a token.}
     SessionPage:
       type: object
       required: [next, items]

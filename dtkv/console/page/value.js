@@ -216,7 +216,12 @@ export async function showValue(panel, path, signal, onDraft) {
       if (theirs?.value?.text === text) {
         await refresh();
         tell('Saved.');
-      } else conflict(text, theirs, await typeWarning(path, theirs, text));
+      } else {
+        const lost =
+          refusal.unknown &&
+          h('p.notice', {}, 'A reply was lost, so your value may have been saved before theirs.');
+        conflict(text, theirs, lost || (await typeWarning(path, theirs, text)));
+      }
     });
 
   /** Another client was quicker. @param {string} text @param {any} theirs @param {any} warning */
@@ -282,7 +287,7 @@ export async function showValue(panel, path, signal, onDraft) {
     if (old.kind === 'value' && !old.secret) return remove(old).catch(complain);
     return form(
       'Remove this key?',
-      [h('p', {}, 'You cannot undo this.')],
+      [h('p', {}, 'You cannot undo this. Where versions are kept, History still has the value.')],
       'Remove',
       () => remove(old),
       {

@@ -1,8 +1,7 @@
 // Every write of the page. If a reply is lost, the request is repeated until its outcome is known.
 //
 // A write is numbered (docs/reference/HTTP.md) if the user has a place for a marker outside of the data.
-// Otherwise its own condition makes a repetition harmless. Only a publish has no such condition, so its
-// marker may also be in the user's directory.
+// Otherwise its own condition makes a repetition harmless. A publish has none, and is then not repeated.
 
 import { Refusal, ask, isOutage, parse, post } from './api.js';
 import { tell } from './dom.js';
@@ -33,16 +32,16 @@ export async function withdrawWrites(work) {
   withdrawal = new AbortController();
 }
 
-/** @param {string} route @param {boolean} adds @returns {string | undefined} */
-function markerDirectory(route, adds) {
+/** In a team's own directory, a marker would restart the programs that follow it. @param {string} route */
+function markerDirectory(route) {
   if (route.startsWith('cluster/')) return undefined; // A repair must not depend on another group.
   const target = route.replace(/^\w+\/|\?.*/g, '');
-  const usable = [...me.write, ...me.read].filter(
-    (top) => /^$|\/$/.test(top) && may('read', top) && may('write', top) && !isWithin(top, target),
-  );
-  return (
-    usable.find((top) => top === '' || top.startsWith('once/')) ??
-    (adds ? (usable.find((top) => isWithin(target, top)) ?? usable[0]) : undefined)
+  return [...me.write, ...me.read].find(
+    (top) =>
+      /^$|^once\/(.*\/)?$/.test(top) &&
+      may('read', top) &&
+      may('write', top) &&
+      !isWithin(top, target),
   );
 }
 
@@ -99,6 +98,10 @@ async function deliver(method, route, request, marker) {
       } catch (/** @type {any} */ error) {
         if (error.isSealed || (copies === 1 && !error.unknown)) throw error;
         error.unknown = true;
+        // The first copy may be the very reason for which a repetition is refused.
+        if (copies > 1 && !isOutage(error)) {
+          error.message = 'its reply was lost. Check the current state.';
+        }
         if (!isOutage(error) || (request.adds && !marker)) throw error;
         endNote = tell('The outcome of a write is not known yet. The page keeps asking.');
         await Promise.race([sleep(PAUSE_MS), ...(withdraws ? [] : [cancelled])]);
@@ -116,7 +119,7 @@ async function deliver(method, route, request, marker) {
  * @returns {Promise<any>} the answer's fields and `headers`. If it has `repeated`, the usual fields are missing.
  */
 export async function write(method, route, request = {}) {
-  const directory = markerDirectory(route, Boolean(request.adds));
+  const directory = markerDirectory(route);
   let answer;
   if (directory !== undefined) {
     const marker = idle.get(directory) ?? newMarker(directory);

@@ -119,7 +119,8 @@ static void s_format (const dtkv_store_t *store, dtkv_header_t *header)
 {
     // dtctl 0.3.0 looks like a supported client, but its backup could split a transaction across groups.
     // It refuses this format.
-    if (store->tree.mounts.count > 0 || store->tree.mounts.border_bytes > 0 || store->tree.migration->line.bytes > 0) {
+    if (store->tree.mounts.count > 0 || store->tree.mounts.border_bytes > 0 ||
+        store->tree.migration->line.bytes > 0) {
         dtkv_header_require (header, DTKV_SNAPSHOT_ONE_TREE);
     }
 }
