@@ -202,7 +202,7 @@ static void s_free (dtd_t *self)
 static const char *s_remedy (int rc)
 {
     return rc == DT_ERR_CORRUPT || rc == DT_ERR_GAP
-               ? "; if other nodes have the data, replace this node (dtctl member replace); if no "
+               ? "; if other nodes have the data, replace this node (dtctl node replace); if no "
                  "other node has the data, restore a backup (--restore FILE) or salvage the "
                  "undamaged part of this directory (--restore DIR --salvage)"
                : "";

@@ -71,7 +71,7 @@ def test_a_guarded_cluster_founds_its_catalog_and_trusts_only_what_it_is_told(wo
 
 
 def test_the_catalog_brings_the_rules_to_every_node_and_to_no_client(workspace):
-    guarded = Guarded(workspace, 3, spare=1, election_time="300ms")
+    guarded = Guarded(workspace, 3, spare=1)
     cluster = guarded.cluster
     empty = join(cluster, 4)
     guarded.admin("node", "add", "4", "--empty")

@@ -624,6 +624,13 @@ def test_missing_parts_of_a_directory_are_refused_and_told(work):
             shutil.rmtree(path, ignore_errors=True)  # it may have been made again, empty
         check(not os.path.exists(path), f"{part} was made again")
         os.rename(path + ".away", path)
+    shutil.copy(path, path + ".whole")
+    os.truncate(path, 0)
+    away.start(wait=False)
+    check_equal(away.process.wait(10), 9, "exit code with an empty hard_state")
+    away.process = None
+    check("dtctl node replace" in away.log().splitlines()[-1], away.log())
+    os.rename(path + ".whole", path)
     away.start(wait=False)
     cluster.ctl("put", "x", "2")
     cluster.settle()
