@@ -15,7 +15,15 @@ CORRECTED: dict[str, tuple[tuple[str, str, str], ...]] = {
     "dtctl": (
         ("http_tokens", '"access", "rm", "alice"', '"access", "rm", "alice", "--keep-others"'),
     ),
-    "dtd": (("zmq_api", 'page["next"].split(".")[1]', 'page["next"].split(".")[1].split("@")[0]'),),
+    "dtd": (
+        ("zmq_api", 'page["next"].split(".")[1]', 'page["next"].split(".")[1].split("@")[0]'),
+        (  # The manual allows new fields in responses.
+            "http_openapi",
+            "import lib\n",
+            "import lib, openapi\nstrict = openapi.strict\n"
+            "openapi.strict = lambda schema: strict({'additionalProperties': True, **schema})\n",
+        ),
+    ),
 }
 
 
