@@ -56,7 +56,6 @@ async function anExpiredTokenLeavesNothingWhileTheNodeIsSilent() {
   await reloaded;
   assert.doesNotMatch(await everything(), /hunter|dtt_\w/);
   await page.unrouteAll();
-  await page.reload();
   await see('The token has expired.');
 }
 
