@@ -219,8 +219,12 @@
     X (BEFORE_MOVE, 282, COMPACTED, "the subtree has changed groups since that index", SAME, NULL) \
     X (MOUNT_HAS_SETTINGS, 283, BUSY, "a mounted directory has to move back before it can go",     \
        SAME, "try again; if it does not move, dtctl move-subtree PATH --to parent says why")       \
+    X (BEFORE_PAST, 284, COMPACTED, "the past that the node keeps does not reach that far", SAME,  \
+       "dtctl status shows how far back each group reaches")                                       \
     X (IN_DOUBT, 290, BUSY, "a transaction whose group does not answer holds the path", SAME,      \
        "dtctl transactions shows which group must come back, and what to do if it is lost")        \
-    X (NO_SESSION, 291, TIMEOUT, "a new C client reached a node, but got no session", SAME, NULL)
+    X (NO_SESSION, 291, TIMEOUT, "a new C client reached a node, but got no session", SAME, NULL) \
+    X (REPLAYING, 292, BUSY, "the node is still reading its past", SAME,                           \
+       "the node goes on, so repeat the command, or give it a longer --timeout")
 
 #endif // DT_CODE_TABLE_H

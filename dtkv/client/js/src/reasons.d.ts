@@ -56,7 +56,11 @@ export const FOREIGN_INDEX = 281;
 export const BEFORE_MOVE = 282;
 /** a mounted directory has to move back before it can go */
 export const MOUNT_HAS_SETTINGS = 283;
+/** the past that the node keeps does not reach that far */
+export const BEFORE_PAST = 284;
 /** a transaction whose group does not answer holds the path */
 export const IN_DOUBT = 290;
 /** a new C client reached a node, but got no session */
 export const NO_SESSION = 291;
+/** the node is still reading its past */
+export const REPLAYING = 292;

@@ -59,7 +59,11 @@ FOREIGN_INDEX: Final = 281
 BEFORE_MOVE: Final = 282
 # a mounted directory has to move back before it can go
 MOUNT_HAS_SETTINGS: Final = 283
+# the past that the node keeps does not reach that far
+BEFORE_PAST: Final = 284
 # a transaction whose group does not answer holds the path
 IN_DOUBT: Final = 290
 # a new C client reached a node, but got no session
 NO_SESSION: Final = 291
+# the node is still reading its past
+REPLAYING: Final = 292
