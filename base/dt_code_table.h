@@ -223,7 +223,7 @@
        "dtctl status shows how far back each group reaches")                                       \
     X (IN_DOUBT, 290, BUSY, "a transaction whose group does not answer holds the path", SAME,      \
        "dtctl transactions shows which group must come back, and what to do if it is lost")        \
-    X (NO_SESSION, 291, TIMEOUT, "a new C client reached a node, but got no session", SAME, NULL) \
+    X (NO_SESSION, 291, TIMEOUT, "a new C client reached a node, but got no session", SAME, NULL)  \
     X (REPLAYING, 292, BUSY, "the node is still reading its past", SAME,                           \
        "the node goes on, so repeat the command, or give it a longer --timeout")
 

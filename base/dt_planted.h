@@ -309,6 +309,9 @@
        "a backup saves each group at its own moment, although transactions span them")             \
     X (BACKUP_CUT_UNCHECKED, "backup-cut-unchecked",                                               \
        "a backup does not notice that its pause has ended too early")                              \
+    X (MOMENT_SPLITS_TRANSACTION, "moment-splits-transaction",                                     \
+       "a restore to a moment keeps a decision without the parts that were prepared for it")       \
+    X (MOMENT_SPLITS_MOVE, "moment-splits-move", "a restore to a moment keeps half of a move")     \
     X (CROSS_READS_UNCLAIMED, "cross-reads-unclaimed",                                             \
        "conditions and reads ignore the holds of transactions across groups")                      \
     X (CROSS_READ_UNCHECKED, "cross-read-unchecked",                                               \

@@ -176,6 +176,9 @@
        "outside data-dir. Empty: no scheduled backups.") \
     X (uint64_t, backup_every_ms, "backup-every", DURATION, "1d", \
        "Interval between scheduled backups.", .low = 1000, .high = UINT64_C (366) * 86400000) \
+    X (uint64_t, backup_log_every_ms, "backup-log-every", DURATION, "10s", \
+       "Interval at which the log of all groups is copied to backup-dir, so that a restore can reach " \
+       "any moment between backups. 0: only backups are taken.", .high = 3600000) \
     X (uint32_t, backup_keep, "backup-keep", NUMBER, "7", \
        "Number of scheduled backups to keep. An older backup is removed only after a newer one is " \
        "complete.", .low = 1, .high = 1000) \

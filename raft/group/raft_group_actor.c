@@ -354,12 +354,15 @@ static void s_on_log_failed (raft_group_t *self, int rc)
     raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_DISK_FAILED, .failed.rc = rc});
     raft_group_lose_replay (self);
     raft_group_lose_install (self);
+    raft_group_refuse_log_reads (self, DT_ERR_DISK_FAILED);
 }
 
 static void s_on_read_done (raft_group_t *self, log_writer_read_done_t *done)
 {
     if (done->cookie == RAFT_GROUP_COOKIE_REPLAY) {
         raft_group_on_replay_read (self, done);
+    } else if (done->cookie == RAFT_GROUP_COOKIE_LOG_READ) {
+        raft_group_answer_log_read (self, done);
     } else {
         raft_group_on_fetched (self, done);
     }
@@ -655,6 +658,7 @@ static void s_run (void *argument)
     }
     raft_group_resume_waiting (self, NULL);
     raft_group_expire_status (self, FIBER_FOREVER);
+    raft_group_refuse_log_reads (self, DT_ERR_STOPPING);
     raft_group_leave_recovery (self);
     if (self->lost && self->core) {
         s_let_go (self);

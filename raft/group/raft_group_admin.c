@@ -440,6 +440,9 @@ void raft_group_on_admin (raft_group_t *self, net_requests_t *requests)
     case PROTOCOL_SNAPSHOT_READ:
         raft_group_on_snapshot_read (self, requests);
         return;
+    case PROTOCOL_LOG_READ:
+        raft_group_on_log_read (self, requests);
+        return;
     case PROTOCOL_TOPIC_FILE_READ:
         raft_group_on_topic_file_read (self, requests);
         return;

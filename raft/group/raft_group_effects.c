@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "raft/group/raft_group_internal.h"
+#include "transport/protocol/protocol_operation.h"
 
 static void s_persist (raft_group_t *self, const raft_effect_t *effect)
 {
@@ -139,7 +140,9 @@ static void s_read (raft_group_t *self, const raft_effect_t *effect)
         return;
     }
     net_requests_t *requests = effect->read.request;
-    if (requests->message.type == NET_ADMIN) { // snapshot_take
+    if (requests->message.type == NET_ADMIN && requests->items[0].operation == PROTOCOL_LOG_READ) {
+        raft_group_fetch_log_read (self, effect);
+    } else if (requests->message.type == NET_ADMIN) { // snapshot_take
         raft_group_queue_snapshot (self, effect);
     } else if (effect->read.rc == 0) {
         requests->cluster_ms = raft_core_time_ms (self->core);

@@ -65,6 +65,7 @@ typedef struct {
     bool is_holding;            // The snapshot that has just begun goes into memory.
     uint64_t held_index;        // Of such a snapshot that is complete, until its request is answered.
     uint64_t held_bytes;        // Its size; 0 if there is none.
+    dt_buffer_t log_reads;      // The log_read requests that wait for the log writer, oldest first.
 } raft_group_backups_t;
 
 // The comparison of wall clocks (raft_group_wall.c).
@@ -172,6 +173,7 @@ struct raft_group {
 };
 
 enum { RAFT_GROUP_COOKIE_REPLAY = 0 }; // others: the node a FETCH is for
+#define RAFT_GROUP_COOKIE_LOG_READ UINT64_MAX
 
 // raft_group_admission.c
 typedef void (raft_group_propose_fn) (raft_group_t *self, net_requests_t *requests);
@@ -280,6 +282,14 @@ bool raft_group_is_out_of_service (const raft_group_t *self, const net_requests_
 // Whether a PEER_KIND_UNHEARD is from before a revival. It becomes an append then, which the core
 // only answers with a notice.
 bool raft_group_hears_stranger (const raft_group_t *self, peer_message_t *peer);
+
+// raft_group_log_read.c: committed entries that clients ask for. Requests are taken over.
+void raft_group_on_log_read (raft_group_t *self, net_requests_t *requests);
+// The read that precedes it has ended.
+void raft_group_fetch_log_read (raft_group_t *self, const raft_effect_t *effect);
+void raft_group_answer_log_read (raft_group_t *self, const log_writer_read_done_t *done);
+// The log writer will not answer.
+void raft_group_refuse_log_reads (raft_group_t *self, int rc);
 
 // raft_group_backup.c: snapshots that clients ask for. Requests are taken over.
 void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests);

@@ -39,35 +39,16 @@ enum {
 
 // --- entries -------------------------------------------------------------------------------------
 
-static uint8_t *s_put_entry (uint8_t *place, const log_entry_t *entry)
-{
-    bytes_put_u64 (place, entry->term);
-    bytes_put_u64 (place + 8, entry->cluster_time_ms);
-    bytes_put_u64 (place + 16, entry->wall_ms);
-    bytes_put_u64 (place + 24, entry->principal);
-    bytes_put_u64 (place + 32, entry->session_id);
-    bytes_put_u64 (place + 40, entry->session_seq);
-    bytes_put_u64 (place + 48, entry->session_ack);
-    bytes_put_u32 (place + 56, entry->payload_bytes);
-    bytes_put_u32 (place + 60, (uint32_t) entry->proven << 24 | (uint32_t) entry->type << 16 |
-                                   entry->operation);
-    place += RAFT_WIRE_ENTRY_BYTES;
-    if (entry->payload_bytes > 0) {
-        memcpy (place, entry->payload, entry->payload_bytes);
-    }
-    return place + entry->payload_bytes;
-}
-
 static dt_blob_t *s_encode_entries (const raft_append_t *append)
 {
     size_t bytes = 0;
     for (uint64_t index = append->first; index <= append->last; index++) {
-        bytes += RAFT_WIRE_ENTRY_BYTES + log_batch_entry (append->batch, index)->payload_bytes;
+        bytes += LOG_ENTRY_HEADER_BYTES + log_batch_entry (append->batch, index)->payload_bytes;
     }
     dt_blob_t *blob = dt_blob_new (bytes);
     uint8_t *place = dt_blob_data (blob);
     for (uint64_t index = append->first; index <= append->last; index++) {
-        place = s_put_entry (place, log_batch_entry (append->batch, index));
+        place = log_entry_encode (place, log_batch_entry (append->batch, index));
     }
     dt_assert (place == dt_blob_data (blob) + bytes);
     return blob;
@@ -92,44 +73,13 @@ static dt_blob_t *s_entries (raft_wire_cache_t *cache, const raft_append_t *appe
     return dt_blob_ref (cache->blob);
 }
 
-// Read one entry; false: the rest is too short or the header cannot be.
-static bool s_get_entry (const uint8_t **place, size_t *left, log_entry_t *entry)
-{
-    if (*left < RAFT_WIRE_ENTRY_BYTES) {
-        return false;
-    }
-    const uint8_t *header = *place;
-    uint32_t kind = bytes_get_u32 (header + 60);
-    *entry = (log_entry_t){
-        .term = bytes_get_u64 (header),
-        .cluster_time_ms = bytes_get_u64 (header + 8),
-        .wall_ms = bytes_get_u64 (header + 16),
-        .principal = bytes_get_u64 (header + 24),
-        .session_id = bytes_get_u64 (header + 32),
-        .session_seq = bytes_get_u64 (header + 40),
-        .session_ack = bytes_get_u64 (header + 48),
-        .payload_bytes = bytes_get_u32 (header + 56),
-        .operation = (uint16_t) kind,
-        .type = (uint8_t) (kind >> 16),
-        .proven = (uint8_t) (kind >> 24),
-        .payload = header + RAFT_WIRE_ENTRY_BYTES,
-    };
-    *left -= RAFT_WIRE_ENTRY_BYTES;
-    if (entry->payload_bytes > *left || entry->payload_bytes > LOG_ENTRY_PAYLOAD_BYTES_MAX) {
-        return false;
-    }
-    *left -= entry->payload_bytes;
-    *place += RAFT_WIRE_ENTRY_BYTES + entry->payload_bytes;
-    return true;
-}
-
 static int s_decode_entries (raft_append_t *append, uint32_t count, const uint8_t *place,
                              size_t left, dt_blob_t *blob)
 {
     if (count == 0) { // of every kind but an append
         return left == 0 ? 0 : DT_ERR_MALFORMED;
     }
-    if (count > LOG_BATCH_ENTRIES_MAX || count > left / RAFT_WIRE_ENTRY_BYTES) {
+    if (count > LOG_BATCH_ENTRIES_MAX || count > left / LOG_ENTRY_HEADER_BYTES) {
         return DT_ERR_MALFORMED;
     }
     append->batch = log_batch_new (count);
@@ -138,7 +88,7 @@ static int s_decode_entries (raft_append_t *append, uint32_t count, const uint8_
     append->last = append->prev_index + count;
     for (uint32_t i = 0; i < count; i++) {
         log_entry_t *entry = &append->batch->entries[append->batch->count++];
-        if (!s_get_entry (&place, &left, entry)) {
+        if (!log_entry_decode (&place, &left, entry)) {
             return DT_ERR_MALFORMED;
         }
         entry->index = append->first + i;

@@ -1,20 +1,7 @@
 // raft_wire - the messages of raft/core as bodies of peer messages, and back. Pure.
 //
 // A body is one msgpack array, whose unknown trailing elements are ignored; an append's is followed
-// by its entries, each a fixed header (numbers little-endian) and the payload:
-//
-//      0  u64 term
-//      8  u64 cluster_time_ms
-//     16  u64 wall_ms
-//     24  u64 principal
-//     32  u64 session_id
-//     40  u64 session_seq
-//     48  u64 session_ack
-//     56  u32 payload_bytes
-//     60  u16 operation
-//     62  u8  type
-//     63  u8  proven           as log_entry_t says
-//     64      the payload
+// by its entries, as log_entry_encode writes them.
 //
 // Entries have no index of their own: they follow prev_index. docs/internals/PEER_PROTOCOL.md has the
 // grammar.
@@ -24,8 +11,6 @@
 
 #include "raft/core/raft_message.h"
 #include "transport/peer/peer_message.h"
-
-enum { RAFT_WIRE_ENTRY_BYTES = 64 }; // of an entry's header
 
 // The entries encoded last: an append to several peers is encoded once. Zeroed: empty.
 typedef struct {

@@ -9,6 +9,7 @@
 #define LOG_ENTRY_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -81,5 +82,28 @@ static inline const log_entry_t *log_batch_entry (const log_batch_t *self, uint6
 {
     return &self->entries[index - self->entries[0].index];
 }
+
+// An entry as it is sent to other nodes and kept beside backups, with little-endian numbers. It has no index.
+//
+//      0  u64 term
+//      8  u64 cluster_time_ms
+//     16  u64 wall_ms
+//     24  u64 principal
+//     32  u64 session_id
+//     40  u64 session_seq
+//     48  u64 session_ack
+//     56  u32 payload_bytes
+//     60  u16 operation
+//     62  u8  type
+//     63  u8  proven           as log_entry_t says
+//     64      the payload
+enum { LOG_ENTRY_HEADER_BYTES = 64 };
+
+// Write the header and the payload, and return the place after them.
+uint8_t *log_entry_encode (uint8_t *place, const log_entry_t *entry);
+
+// Read one entry, whose payload stays where it is, and advance. False: the rest is too short, or the
+// payload is too long for an entry. *place and *left are then of no use.
+bool log_entry_decode (const uint8_t **place, size_t *left, log_entry_t *entry);
 
 #endif // LOG_ENTRY_H

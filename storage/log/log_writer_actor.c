@@ -204,6 +204,13 @@ static void s_read (log_writer_t *self, const log_writer_read_t *read)
     done->first = read->first;
     done->cookie = read->cookie;
     done->rc = log_store_read (self->store, read->first, read->last, read->bytes_max, &done->batch);
+    if (log_store_term (self->store, read->first - 1, &done->previous_term) != 0) {
+        done->previous_term = 0;
+    }
+    if (read->is_optional) {
+        log_writer_answer (self, done);
+        return;
+    }
     if (done->rc == DT_ERR_CORRUPT && read->first <= self->unverified_until) {
         log_writer_say_covered_damage (self);
     } else if (done->rc != 0 && done->rc != DT_ERR_NOT_FOUND) {

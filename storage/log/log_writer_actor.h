@@ -129,6 +129,7 @@ typedef struct {
     uint64_t first, last; // wanted
     size_t bytes_max;     // at least one entry is read
     uint64_t cookie;      // the owner's; comes back
+    bool is_optional;     // The group can do without these entries, so no error fails the log.
 } log_writer_read_t;
 
 typedef struct {
@@ -139,6 +140,7 @@ typedef struct {
     uint64_t first;     // as asked for
     uint64_t cookie;    // as asked for
     log_batch_t *batch; // owned: a first part of what was wanted; NULL: rc is not 0
+    uint64_t previous_term; // Of the entry before `first`; 0 if the log does not know it.
 } log_writer_read_done_t;
 
 typedef struct {

@@ -32,6 +32,7 @@ VALUES = {
     "zone": ("a", "b", "c"),
     "backup-dir": ("/srv/a", "/srv/b", "/srv/c"),
     "backup-every": ("1h", "2h", "3d"),
+    "backup-log-every": ("1s", "2s", "3m"),
     "backup-upload": ("a", "b", "c"),
     "backup-keep": ("1", "2", "3"),
     "backup-encrypt-to": tuple(digit * 64 for digit in "123"),

@@ -39,6 +39,7 @@
 #define RULE_SNAPSHOT_TAKE     NODES, 4, "nil => snapshot [ A"
 #define RULE_SNAPSHOT_BEGIN    NODES, 1, "nil => snapshot [ A"
 #define RULE_TRANSACTION_PAUSE NODES, 1, "[ 0..200 0|1 ]"
+#define RULE_LOG_READ          NODES, 1, "[ 1..200 0..100 ]"
 #define RULE_SNAPSHOT_READ     NODES, 1, "?snapshot @@ [ $a 0 ]"
 
 // dtd serves the first three. The others need a group with an application's state machine.

@@ -177,7 +177,9 @@ typedef enum {
     X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ in-memory ? ]", .labels = "in memory") \
     X (SNAPSHOT_BEGIN,    233, snapshot_begin,    ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       PORT, "nil")
+       PORT, "nil") \
+    X (LOG_READ,          235, log_read,          ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       PORT, "[ index, offset, piece-bytes ? ]", .labels = "index,offset")
 
 // Sessions, which every group keeps.
 #define PROTOCOL_SESSION_TABLE(X) \

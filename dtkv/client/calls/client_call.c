@@ -106,6 +106,7 @@ int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t b
                  operation == (dt_admin_t) DT_OPERATION_TRANSACTION_LIST ||
                  operation == (dt_admin_t) DT_OPERATION_TRANSACTION_PAUSE ||
                  operation == (dt_admin_t) DT_OPERATION_SESSION_KEEPALIVE ||
+                 operation == (dt_admin_t) DT_OPERATION_LOG_READ ||
                  operation == (dt_admin_t) DT_OPERATION_TOPIC_FILE_READ;
     const bool writes = operation != (dt_admin_t) DT_OPERATION_SNAPSHOT_TAKE &&
                         operation != (dt_admin_t) DT_OPERATION_SNAPSHOT_BEGIN;

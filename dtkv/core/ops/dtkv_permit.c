@@ -497,6 +497,7 @@ bool dtkv_permit_for_backup (const dtkv_permit_t *self, uint32_t operation)
     case PROTOCOL_SNAPSHOT_TAKE:
     case PROTOCOL_SNAPSHOT_READ:
     case PROTOCOL_TOPIC_FILE_READ:
+    case PROTOCOL_LOG_READ:
     case PROTOCOL_BACKUP_NOTE:
         return s_may_back_up (self);
     default:

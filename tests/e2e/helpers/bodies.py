@@ -101,6 +101,7 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "transaction_pause": [0],
     "relay": [0, 5, b"\x91\xa1a"],
     "snapshot_begin": None,
+    "log_read": [1, 0],
     "subtree_check": [b"secret", 1, 2, 0],
 }
 
