@@ -5,6 +5,10 @@
 // DT_COMPACTED: it does not reach back so far. History is a node's own: another one may reach
 // further back (ask it with DT_READ_STALE). An index still to come is DT_CLIENT_REQ_ERROR; the
 // option min_index waits for it.
+//
+// With DT_AT_TIME or DT_AT_INDEX, a node also answers from the log that it retains, by default for a day.
+// It may have to replay that first. The calls that wait do so for up to a minute, unless the options set a
+// timeout, and they ask other replicas if one does not reach back far enough (DT_REASON_BEFORE_PAST).
 
 #ifndef DT_CLIENT_PAST_H
 #define DT_CLIENT_PAST_H
@@ -14,6 +18,11 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+// Pass one of these as the index of get_at, of a range, or of a diff. A time is in milliseconds since 1970, by
+// the leader's clock, and stands for the state after all writes of that millisecond. Nodes of 0.6.0 refuse both.
+#define DT_AT_TIME(time_ms) ((uint64_t) (time_ms) | UINT64_C (1) << 62)
+#define DT_AT_INDEX(index)  ((uint64_t) (index) | UINT64_C (1) << 61)
 
 // The node at a path as it was once the entry `index` was applied; DT_NOT_FOUND if there was none.
 // Read it with dt_result_node. DT_META is allowed; a directory's child version is not kept.

@@ -1,5 +1,6 @@
 // dtctl_start - a place in a topic as people write it: first, last, end, an offset, a time or an age.
 
+#include "base/dt_moment_posix.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/service/service_retry.h"
@@ -26,7 +27,7 @@ int dtctl_start_parse (dtctl_t *self, const char *text, dt_topic_read_t *start)
         start->from = DT_FROM_END;
     } else if (dtctl_parse_number (text, UINT64_MAX, &start->number) == 0) {
         start->from = DT_FROM_OFFSET;
-    } else if (s_parse_age (text, &start->number) || topic_parse_time (text, &start->number)) {
+    } else if (s_parse_age (text, &start->number) || dt_moment_parse_utc (text, &start->number)) {
         start->from = DT_FROM_TIME;
     } else {
         return dtctl_usage (self,

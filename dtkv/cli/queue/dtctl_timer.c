@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/dt_escape.h"
+#include "base/dt_moment_posix.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
@@ -29,7 +30,7 @@ int dtctl_take_due (dtctl_t *self, dtctl_due_t *due)
     if (delay && !topic_parse_delay (delay, &due->when.delay_ms)) {
         return dtctl_usage (self, "--delay %s: give " TOPIC_DELAY_FORM, delay);
     }
-    if (at && !topic_parse_time (at, &due->when.at_ms)) {
+    if (at && !dt_moment_parse_utc (at, &due->when.at_ms)) {
         return dtctl_usage (self, "--at %s: give " TOPIC_AT_FORM, at);
     }
     due->is_given = delay || at;

@@ -1,8 +1,5 @@
 #include "dtkv/service/topic/topic_rules.h"
 
-#include <ctype.h>
-#include <time.h>
-
 #include "base/dt_quantity.h"
 #include "transport/protocol/protocol_topic.h"
 
@@ -113,42 +110,6 @@ const char *topic_job_cause (unsigned cause)
 {
     static const char *const names[] = {"none", "failed", "rejected", "lease", "session"};
     return cause <= DT_CAUSE_SESSION ? names[cause] : "unknown";
-}
-
-// HH:MM[:SS[.fraction]][zone]. Returns the rest of the text, or NULL.
-static const char *s_parse_clock (const char *text, struct tm *parts, int64_t *extra_ms)
-{
-    text = strptime (text, "%H:%M", parts);
-    if (text && *text == ':') {
-        text = strptime (text, ":%S", parts);
-        if (text && (*text == '.' || *text == ',') && isdigit ((unsigned char) text[1])) {
-            for (int64_t unit = 100; isdigit ((unsigned char) *++text); unit /= 10) {
-                *extra_ms += (*text - '0') * unit;
-            }
-        }
-    }
-    if (text && *text) {
-        text = strptime (text, "%z", parts);
-        *extra_ms -= parts->tm_gmtoff * 1000;
-    }
-    return text;
-}
-
-bool topic_parse_time (const char *text, uint64_t *time_ms)
-{
-    struct tm parts = {0};
-    int64_t ms = 0;
-    text = strptime (text, "%Y-%m-%d", &parts);
-    if (text && (*text == 'T' || *text == ' ')) {
-        text = s_parse_clock (text + 1, &parts, &ms);
-    }
-    const int day = parts.tm_mday; // timegm turns 30 February into a day in March.
-    ms += (int64_t) timegm (&parts) * 1000;
-    if (!text || *text || parts.tm_mday != day || ms < 0 || ms >= (int64_t) TOPIC_AT_MS_END) {
-        return false;
-    }
-    *time_ms = (uint64_t) ms;
-    return true;
 }
 
 bool topic_parse_delay (const char *text, uint64_t *delay_ms)

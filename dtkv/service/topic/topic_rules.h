@@ -46,9 +46,6 @@ const char *topic_job_cause (unsigned cause);
 #define TOPIC_AT_MS_END    UINT64_C (253402300800000) // The year 10000.
 #define TOPIC_AT_FORM      "a time such as 2031-05-01T09:00:00Z"
 
-// A date, or a date and a time, as milliseconds since 1970. The default zone is UTC.
-bool topic_parse_time (const char *text, uint64_t *time_ms);
-
 bool topic_parse_delay (const char *text, uint64_t *delay_ms);
 
 #endif // TOPIC_RULES_H

@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "base/dt_moment_posix.h"
 #include "base/dt_quantity.h"
 #include "dtkv/service/topic/topic_rules.h"
 
@@ -156,7 +157,7 @@ static bool s_parse (txn_field_t field, const char *text, uint64_t *value)
     case TXN_DELAY:
         return topic_parse_delay (text, value) && (*value > 0 || field == TXN_DELAY);
     case TXN_AT:
-        return topic_parse_time (text, value);
+        return dt_moment_parse_utc (text, value);
     default:
         return s_parse_digits (text, field == TXN_COUNT ? DT_TAKE_MAX : UINT64_MAX, value) &&
                *value > 0;
