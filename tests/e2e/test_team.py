@@ -58,6 +58,8 @@ def test_a_team_works_within_its_directory_in_a_mounted_group(workspace: Workspa
         "versions --off -y @.config",
         "quota rm @",
         "rm -r -y @",
+        "quota rm once.shop",
+        "rm -r -y once.shop",
     ):
         guarded.admin(*line.replace("@", "m.teams.shop").split())
     for command in "team show", "usage", "quota show", "limit show":
@@ -129,6 +131,7 @@ def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None
         (("boss", taken), 4, "could remove its own quota"),
         (("shop", key, "--dir=value.x", "-n"), 4, "not a permanent directory"),
         (("shop", key, "--dir=@quota"), 2, "begin with @"),
+        (("shop", key, "--dir=once"), 2, "for the markers"),
         (("anyone", key), 2, "cannot be named anyone"),
         (("shop", key, "--limit=friends=1"), 2, "--limit friends=1: there is no such limit"),
         (("shop",), 3, "--key is for your own key"),
@@ -143,6 +146,20 @@ def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None
         check(says in said, said)
     check_equal(guarded.admin("ls", "-R").text, before)
     guarded.ask_locally(1, "team", "add", "shop", key)
+
+
+def test_a_team_has_a_bounded_place_for_its_markers(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    key, clerk = _new_key(guarded, "shop"), guarded.add("clerk", "admin @access", "admin teams")
+    said = guarded.ask(clerk, "team", "add", "shop", key).err
+    check("admin on once.shop" in said, said)
+    guarded.admin("team", "add", "shop", "--keys=5")
+    guarded.ask(key, "put", "-p", "once.shop.a", "1", code=DENIED)
+    check_equal(_results(guarded.admin("team", "add", "shop")), ["unchanged"] * 3 + ["set"])
+    guarded.admin("team", "add", "new", _new_key(guarded, "new"))
+    guarded.ask(key, "put", "once.shop.a", "1")
+    guarded.ask(key, "put", "once.new.a", "1", code=DENIED)
+    check_equal(len(guarded.admin("quota", "show", "once", "-o", "json").records()), 2)
 
 
 def test_a_suspended_team_does_not_come_to_nest(workspace: Workspace) -> None:

@@ -176,7 +176,8 @@ const dtctl_command_t dtctl_command_team = {
     "add     create the directory with a quota, and the principal NAME with the public key KEY, or the\n"
     "        one in FILE. The principal gets the permissions `all` and `create` on the directory, so it\n"
     "        can use keys, locks, topics, queues and versions there. It cannot set quotas or mount\n"
-    "        groups. The directory must not be or contain that of another team\n"
+    "        groups. The directory must not be or contain that of another team. The team also\n"
+    "        gets `all` on once.NAME, with a quota of its own, for the markers of numbered requests\n"
     "show    print the directory, quota, limits and permissions of all teams, or of NAME\n"
     "\n"
     "Run add again to complete the setup or to change it. What you leave out stays as it is: the\n"
@@ -196,6 +197,8 @@ const dtctl_command_t dtctl_command_team = {
     "  dtctl quota rm PATH                for each one in dtctl quota show teams.shop\n"
     "  dtctl unmount --remove PATH        for each of its mount points in dtctl mounts, from last to first\n"
     "  dtctl rm -r -y teams.shop\n"
+    "  dtctl quota rm once.shop\n"
+    "  dtctl rm -r -y once.shop\n"
     "\n"
     "A group that a subtree has left keeps a mount point that redirects clients, and dtctl usage\n"
     "counts it. Once no client uses the path any more, remove it with dtctl -g GROUP unmount PATH.\n",

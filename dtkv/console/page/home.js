@@ -84,8 +84,11 @@ export function permitted(right, path) {
   return below.length > 0 ? below : [path];
 }
 
-/** The directory at which the principal starts: the only one that it may read, or else the root. */
-export const home = () => (me.read.length === 1 && me.read[0].endsWith('/') ? me.read[0] : '');
+/** Where the principal starts: in the only directory that it may read, apart from that for markers, or else in the root. */
+export function home() {
+  const tops = me.read.filter((top) => !top.startsWith('once/'));
+  return tops.length === 1 && tops[0].endsWith('/') ? tops[0] : '';
+}
 
 /**
  * All pages of a list, from each permitted subtree, in numeric order.

@@ -9,7 +9,10 @@
 #include "dtkv/service/cluster/admin_quotas.h"
 #include "transport/protocol/protocol_operation.h"
 
+#define MARKERS "once"
 #define PARTLY_SUSPENDED "partly suspended: revoke both `all` and `create` to suspend it"
+
+#define MARKERS_QUOTA ((protocol_quota_t){.keys_max = 100000, .bytes_max = 32 << 20, .disk_max = 1 << 20})
 
 typedef struct {
     access_team_t *team;
@@ -28,6 +31,7 @@ typedef struct {
     bool has_rights;       // The principal has some permission on the directory.
     bool may_write;        // The principal can already write in the directory.
     bool grants;           // It gets the permissions of a team.
+    dt_buffer_t markers;   // The path of the directory for its markers, if it is to get that.
     admin_quotas_t quotas; // For showing: those below `teams`.
 } s_setup_t;
 
@@ -44,27 +48,37 @@ static int s_rights (service_caller_t *caller, dt_bytes_t name, dt_bytes_t path,
     return access_rule_end (&rule);
 }
 
-static int s_check_caller (const s_setup_t *self)
+static int s_may_manage (service_caller_t *caller, dt_bytes_t path, bool *may)
 {
-    service_caller_t *caller = self->caller;
     access_rule_t own = access_rule (caller, DTKV_OWN_PATH, dt_text (""));
     if (access_rule_read (&own) && !own.exists) {
         own.rc = service_refuse (caller, SERVICE_NOT_FOUND,
                                  "there are no access rules; run dtctl access init first");
     }
     const dt_bytes_t name = dt_bytes (own.text.data, own.text.bytes);
-    const dt_bytes_t paths[] = {dt_text (DTKV_ACCESS_PATH), self->team->directory};
+    uint32_t rights = PROTOCOL_RIGHT_ADMIN;
     // Only the local administrator, who has no rule, has a space in its name.
-    for (size_t i = 0; i < 2 && own.rc == 0 && !memchr (name.data, ' ', name.bytes); i++) {
-        uint32_t rights;
-        own.rc = s_rights (caller, name, paths[i], &rights);
-        if (own.rc == 0 && !(rights & PROTOCOL_RIGHT_ADMIN)) {
-            own.rc = service_refuse (caller, SERVICE_DENIED,
-                                     "you need the permission admin on %.*s to set up a team",
-                                     (int) paths[i].bytes, (const char *) paths[i].data);
+    if (own.rc == 0 && !memchr (name.data, ' ', name.bytes)) {
+        own.rc = s_rights (caller, name, path, &rights);
+    }
+    *may = rights & PROTOCOL_RIGHT_ADMIN;
+    return access_rule_end (&own);
+}
+
+static int s_check_caller (const s_setup_t *self)
+{
+    const dt_bytes_t paths[] = {dt_text (DTKV_ACCESS_PATH), self->team->directory};
+    int rc = 0;
+    for (size_t i = 0; i < 2 && rc == 0; i++) {
+        bool may;
+        rc = s_may_manage (self->caller, paths[i], &may);
+        if (rc == 0 && !may) {
+            rc = service_refuse (self->caller, SERVICE_DENIED,
+                                 "you need the permission admin on %.*s to set up a team",
+                                 (int) paths[i].bytes, (const char *) paths[i].data);
         }
     }
-    return access_rule_end (&own);
+    return rc;
 }
 
 // Find the next directory of a team in `rest`, which is a part of `rule`. A principal is a team
@@ -213,6 +227,11 @@ static int s_check (s_setup_t *self)
                                "a team cannot be named anyone, and its directory cannot be the "
                                "root or begin with @");
     }
+    if (self->is_new && client_path_is_within (team->directory, dt_text (MARKERS))) {
+        return service_refuse (caller, SERVICE_BAD_RANGE,
+                               "the directory " MARKERS " is for the markers of numbered requests; "
+                               "give another --dir");
+    }
     s_find_home (self);
     uint32_t rights = 0;
     int rc = s_check_caller (self);
@@ -308,6 +327,14 @@ static int s_read_quota (const s_setup_t *self, protocol_quota_t *limits, bool *
     return rc;
 }
 
+static bool s_has_amounts (const access_team_t *team)
+{
+    return team->quota.keys_max != PROTOCOL_QUOTA_NONE ||
+           team->quota.bytes_max != PROTOCOL_QUOTA_NONE ||
+           team->quota.disk_max != PROTOCOL_QUOTA_NONE ||
+           memcmp (&team->limits, &(protocol_own_limits_t){0}, sizeof team->limits) != 0;
+}
+
 // The rules do not record what was revoked. So a principal that exists gets a directory only if that is
 // asked for and it has no quota yet, and gets the rest of a team's permissions only if no amount is given.
 static int s_choose_grants (s_setup_t *self)
@@ -323,12 +350,7 @@ static int s_choose_grants (s_setup_t *self)
             self->caller, SERVICE_NOT_FOUND,
             "%s is not a team, or it is suspended; name its directory with --dir", team->name);
     }
-    const bool has_amounts =
-        team->quota.keys_max != PROTOCOL_QUOTA_NONE ||
-        team->quota.bytes_max != PROTOCOL_QUOTA_NONE ||
-        team->quota.disk_max != PROTOCOL_QUOTA_NONE ||
-        memcmp (&team->limits, &(protocol_own_limits_t){0}, sizeof team->limits) != 0;
-    self->grants = !self->has_rule || (self->may_write ? !has_amounts : !has_quota);
+    self->grants = !self->has_rule || (self->may_write ? !s_has_amounts (team) : !has_quota);
     if (!self->grants) {
         service_warn (self->caller,
                       "note: %s %s, and its permissions stay as they are; to change that, grant it "
@@ -338,6 +360,31 @@ static int s_choose_grants (s_setup_t *self)
                       (int) team->directory.bytes, (const char *) team->directory.data);
     }
     return 0;
+}
+
+// A team that can already write below `once` keeps that directory as it is.
+static int s_choose_markers (s_setup_t *self)
+{
+    const access_team_t *team = self->team;
+    if (self->is_new ? !self->grants : s_has_amounts (team)) {
+        return 0;
+    }
+    dt_buffer_printf (&self->markers, MARKERS ".%s", team->name);
+    const dt_bytes_t path = dt_bytes (self->markers.data, self->markers.bytes);
+    uint32_t rights;
+    bool may = false;
+    int rc = s_rights (self->caller, dt_text (team->name), path, &rights);
+    if (rc == 0 && !(rights & PROTOCOL_RIGHT_WRITE)) {
+        rc = s_may_manage (self->caller, path, &may);
+        if (rc == 0 && !may) {
+            service_warn (self->caller,
+                          "note: %s cannot number its requests until this command is run with the "
+                          "permission admin on " MARKERS ".%s",
+                          team->name, team->name);
+        }
+    }
+    self->markers.bytes = may ? self->markers.bytes : 0;
+    return rc;
 }
 
 static uint64_t s_amount (uint64_t given, uint64_t otherwise)
@@ -397,25 +444,50 @@ static int s_limits (s_setup_t *self)
     return access_rule_end (&rule);
 }
 
+// Markers have a quota of their own, so that a team whose data is at its quota can still remove some.
+static int s_prepare_markers (const s_setup_t *self)
+{
+    access_team_t team = {.directory = dt_bytes (self->markers.data, self->markers.bytes),
+                          .quota = MARKERS_QUOTA,
+                          .group = self->team->group};
+    s_setup_t there = {
+        .team = &team, .caller = self->caller, .writes = self->writes, .grants = true};
+    s_find_home (&there);
+    bool has_quota = false;
+    int rc = s_directory (&there);
+    rc = rc ? rc : s_read_quota (&there, &(protocol_quota_t){0}, &has_quota);
+    rc = rc || has_quota ? rc : s_quota (&there);
+    dt_buffer_deinit (&there.lines);
+    return rc;
+}
+
+static bool s_grant (access_rule_t *rule, const char *permission, dt_bytes_t path)
+{
+    dt_buffer_t line = {0};
+    dt_buffer_printf (&line, "%s %.*s%c", permission, (int) path.bytes, (const char *) path.data, 0);
+    const bool is_new = access_rule_add (rule, (const char *) line.data);
+    dt_buffer_deinit (&line);
+    return is_new;
+}
+
 static int s_principal (s_setup_t *self)
 {
-    static const char *const verbs[] = {"all", "create"};
     const access_team_t *team = self->team;
+    const dt_bytes_t markers = dt_bytes (self->markers.data, self->markers.bytes);
+    const int rc = markers.bytes > 0 ? s_prepare_markers (self) : 0;
+    if (rc) {
+        return rc;
+    }
     access_rule_t rule = access_rule (self->caller, DTKV_ACCESS_PATH_WHO, dt_text (team->name));
-    dt_buffer_t line = {0};
     while (access_rule_change (&rule)) {
         self->is_changed = team->key_line && access_rule_add (&rule, team->key_line);
-        for (size_t i = 0; self->grants && i < sizeof verbs / sizeof *verbs; i++) {
-            dt_buffer_clear (&line);
-            dt_buffer_printf (&line, "%s %.*s%c", verbs[i], (int) team->directory.bytes,
-                              (const char *) team->directory.data, 0);
-            self->is_changed |= access_rule_add (&rule, (const char *) line.data);
-        }
+        self->is_changed |= self->grants && s_grant (&rule, "all", team->directory);
+        self->is_changed |= self->grants && s_grant (&rule, "create", team->directory);
+        self->is_changed |= markers.bytes > 0 && s_grant (&rule, "all", markers);
         if (!self->is_changed || !self->writes) {
             break;
         }
     }
-    dt_buffer_deinit (&line);
     dt_buffer_append (&self->lines, rule.text.data, rule.text.bytes);
     return access_rule_end (&rule);
 }
@@ -449,6 +521,7 @@ int access_team_add (const access_team_t *team, service_caller_t *caller)
     int rc = s_choose_directory (&self);
     rc = rc ? rc : s_check (&self);
     rc = rc ? rc : s_choose_grants (&self);
+    rc = rc ? rc : s_choose_markers (&self);
     rc = rc ? rc : s_run_parts (&self, team->is_dry_run);
     if (rc == 0 && !team->is_dry_run) {
         self.writes = true;
@@ -457,6 +530,7 @@ int access_team_add (const access_team_t *team, service_caller_t *caller)
             service_note (caller, "the setup may be incomplete; run the same command again");
         }
     }
+    dt_buffer_deinit (&self.markers);
     dt_buffer_deinit (&self.lines);
     dt_buffer_deinit (&self.found);
     return rc;
