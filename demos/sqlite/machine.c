@@ -87,8 +87,8 @@ static void s_close (dt_machine_t *machine)
     self->restored = NULL;
 }
 
-// Run a command, or without an entry a query. Returns DT_MACHINE_STOP if this node's disk or memory has
-// failed. Any other error is that of the SQL, so every node gets it.
+// Run a command, or without an entry a query. Returns DT_MACHINE_STOP if this node's disk has failed, or
+// a command lacks memory. Any other error is that of the SQL, so every node gets it.
 static int s_run (database_t *self, const uint8_t *sql, size_t bytes, const dt_entry_t *entry,
                   dt_buffer_t *reply)
 {
@@ -97,7 +97,7 @@ static int s_run (database_t *self, const uint8_t *sql, size_t bytes, const dt_e
         return DT_MACHINE_STOP;
     }
     const int code = sql_run (self->db, sql, bytes, entry, reply, &digest);
-    const char *fault = code == SQLITE_NOMEM ? sqlite3_errstr (code) : pages_fault ();
+    const char *fault = entry && code == SQLITE_NOMEM ? sqlite3_errstr (code) : pages_fault ();
     const bool is_kept = entry && code == SQLITE_OK && !fault;
     // Some failures, such as that of INSERT OR ROLLBACK, have ended the transaction.
     if ((!sqlite3_get_autocommit (self->db) && s_exec (self, is_kept ? "COMMIT" : "ROLLBACK")) ||
@@ -116,16 +116,7 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
 static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8_t *payload,
                     size_t bytes, dt_buffer_t *reply)
 {
-    dt_buffer_t *rows = dt_buffer_new ();
-    const int code = s_run ((database_t *) machine, payload, bytes, NULL, rows);
-    const void *answer = dt_buffer_bytes (rows, &bytes);
-    if (code == DT_MACHINE_STOP) {
-        answer = dt_machine_failure ();
-        bytes = strlen (answer);
-    }
-    dt_buffer_write (reply, answer, bytes);
-    dt_buffer_destroy (&rows);
-    return code == DT_MACHINE_STOP ? SQLITE_IOERR : code;
+    return s_run ((database_t *) machine, payload, bytes, NULL, reply);
 }
 
 static uint64_t s_digest (const dt_machine_t *machine)

@@ -62,6 +62,9 @@ static int s_authorize (void *unused, int action, const char *first, const char 
     if (s_now_ms < 0 || (action == SQLITE_PRAGMA && s_is (first, "quick_check"))) {
         return SQLITE_OK;
     }
+    if (action == SQLITE_PRAGMA && s_is (first, "foreign_keys") && s_is (second, "OFF")) {
+        return SQLITE_IGNORE; // They are off. Each dump of the sqlite3 program begins with this.
+    }
     if (action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT) {
         s_refusal =
             "each request is one transaction, so it cannot have a savepoint or another transaction";

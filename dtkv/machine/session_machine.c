@@ -179,6 +179,12 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
     }
     size_t at = s_answer_begin (reply);
     int answer = self->inner->ops->query (self->inner, number, payload.data, payload.bytes, reply);
+    if (answer == DT_MACHINE_STOP && self->disk) {
+        reply->bytes = at;
+        msgpack_write_nil (reply);
+        session_disk_fail_query ((session_machine_t *) self);
+        return DT_MACHINE_STOP;
+    }
     int code = s_answer_end (reply, at, answer);
     return answer == DT_MACHINE_LATER ? DT_MACHINE_LATER : code;
 }

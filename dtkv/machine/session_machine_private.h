@@ -44,6 +44,9 @@ void session_disk_destroy (session_machine_t *self);
 // A query may leave a transaction open, so the next snapshot needs a commit even without new entries.
 void session_disk_note_query (session_disk_t *disk);
 
+// A query has returned DT_MACHINE_STOP. Log why, and ask the machine nothing more.
+void session_disk_fail_query (session_machine_t *self);
+
 void session_restore_deinit (session_restore_t *self);
 
 // As dt_machine_ops_t has them.

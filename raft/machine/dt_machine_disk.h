@@ -7,7 +7,8 @@
 //
 // The rules of dt_machine.h apply, except that equal states need not give equal snapshots. Each
 // snapshot begins right after a commit, even if there were only queries since the one before. Each
-// restore begins right after `open` in an empty directory, so it need not be atomic.
+// restore begins right after `open` in an empty directory, so it need not be atomic. A query
+// that finds the files damaged returns DT_MACHINE_STOP too.
 // docs/use/DATABASE.md walks through an example.
 
 #ifndef DT_MACHINE_DISK_H

@@ -148,6 +148,7 @@ static bool s_ask_again (raft_machine_host_t *self, const net_requests_t *reques
     s_tell_who (self, request);
     int code = self->machine->ops->query (self->machine, request->operation, request->body,
                                           request->body_bytes, &self->body);
+    code = raft_machine_end_query (self, code);
     if (code == DT_MACHINE_LATER && !last_time) {
         return false;
     }

@@ -42,6 +42,16 @@ void raft_machine_commit_if_due (raft_machine_host_t *self)
     }
 }
 
+int raft_machine_end_query (raft_machine_host_t *self, int code)
+{
+    if (code != DT_MACHINE_STOP) {
+        return code;
+    }
+    self->stopped = true;
+    raft_machine_tell_applied (self, true);
+    return DT_ERR_NOT_READY; // The client asks another replica.
+}
+
 void raft_machine_close (raft_machine_host_t *self)
 {
     if (self->reading) {

@@ -153,6 +153,9 @@ void raft_machine_adopt_state (raft_machine_host_t *self);
 void raft_machine_open (raft_machine_host_t *self, machine_open_t *open);
 void raft_machine_commit (raft_machine_host_t *self);
 void raft_machine_commit_if_due (raft_machine_host_t *self);
+
+// Stop the group if a query has returned DT_MACHINE_STOP. Returns the code for the client.
+int raft_machine_end_query (raft_machine_host_t *self, int code);
 void raft_machine_close (raft_machine_host_t *self);
 
 // The machine is about to load so many bytes of a snapshot or of a replayed log; and it has stopped.

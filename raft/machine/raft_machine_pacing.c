@@ -123,7 +123,7 @@ static int s_start (raft_machine_host_t *self, const net_request_t *request)
     } else {
         *progress = (raft_progress_t){0};
     }
-    return code;
+    return raft_machine_end_query (self, code);
 }
 
 int raft_machine_query (raft_machine_host_t *self, const net_request_t *request)

@@ -343,6 +343,8 @@ static const char *const s_answers[][2] = {
     {"SELECT hex(zeroblob(900000000))", "too big"},
     {"INSERT INTO t VALUES (2 + pow(2, 3))", "pow() is not deterministic"},
     {"CREATE TABLE c AS SELECT log(2)", "log() is not deterministic"},
+    {"PRAGMA foreign_keys=OFF; SELECT 'loaded'", "loaded"},
+    {"PRAGMA foreign_keys=ON", "not replicated"},
     {"SELECT sqrt(4), floor(2.5)", "2.0|2.0"},
     {"CREATE TABLE c (a); INSERT INTO c " ROWS (1e5) "SELECT zeroblob(9000) FROM n", "512 MiB"},
     {"DELETE FROM t; " ROWS (99) "SELECT length(max(z)) FROM (SELECT zeroblob(9e6) || i z FROM n "
@@ -457,12 +459,15 @@ START_TEST (a_changed_byte_gets_into_no_answer_and_no_snapshot)
     ck_assert_pstr_eq (s_snapshot_failure (), "a page of the database is damaged");
     s_close ();
     ck_assert_int_eq (s_open (), 0);
-    ck_assert_str_eq (s_ask ("SELECT length(v) FROM t"), "a page of the database is damaged");
     ck_assert_str_eq (s_ask ("SELECT count(*) FROM t"), "1\n");
     const char sql[] = "UPDATE t SET v = v || 1";
     const dt_entry_t entry = {.payload = (const uint8_t *) sql, .payload_bytes = sizeof sql - 1};
     dt_buffer_t *reply = dt_buffer_new ();
     ck_assert_int_eq (s_machine->ops->apply (s_machine, &entry, reply), DT_MACHINE_STOP);
+    const uint8_t query[] = "SELECT length(v) FROM t";
+    ck_assert_int_eq (s_machine->ops->query (s_machine, 0, query, sizeof query - 1, reply),
+                      DT_MACHINE_STOP);
+    ck_assert_pstr_eq (dt_machine_failure (), "a page of the database is damaged");
     dt_buffer_destroy (&reply);
     s_finish ();
 }
