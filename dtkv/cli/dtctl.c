@@ -117,8 +117,11 @@ static int s_connect (dtctl_t *self, bool may_wait)
                               ? NULL
                               : dtctl_secret_of_others (&self->secret);
         dtctl_complain ("no node answered at %s within %u ms; check that a node is running at this "
-                        "address, or choose another address with --endpoint%s%s",
+                        "address, or choose another address with --endpoint%s%s%s",
                         self->endpoints, self->timeout_ms,
+                        dtctl_args_has (&self->args, "timeout")
+                            ? "; a distant node needs a --timeout of ten round trips"
+                            : "",
                         key ? "; to use the nodes listed in your key file, give --key " : "",
                         key ? key : "");
         return DTCTL_EXIT_UNAVAILABLE;

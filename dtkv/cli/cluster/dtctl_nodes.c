@@ -12,7 +12,11 @@ static void s_show (service_caller_t *caller, uint32_t group, uint32_t node, con
                     const char *detail)
 {
     dtctl_output_t *out = ((dtctl_caller_t *) caller)->dtctl->out;
-    dtctl_output_simple (out, "group %-6" PRIu32 " node %-4" PRIu32 " %s%s%s\n", group, node, state,
+    char groups[sizeof "group 4294967295"] = "all groups";
+    if (group != 0) {
+        (void) snprintf (groups, sizeof groups, "group %" PRIu32, group);
+    }
+    dtctl_output_simple (out, "%-12s node %-4" PRIu32 " %s%s%s\n", groups, node, state,
                          *detail ? ": " : "", detail);
     dtctl_output_begin (out);
     dtctl_output_number (out, "group", group);
