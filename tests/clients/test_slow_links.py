@@ -105,38 +105,53 @@ def test_a_large_job_arrives_and_crosses_the_link_once(workspace: Workspace) -> 
     for_each_kind(workspace, "30s", try_out)
 
 
-def test_a_job_that_needs_longer_than_its_lease_loses_no_attempt(workspace: Workspace) -> None:
-    def try_out(bench: Bench) -> None:
-        with thin_link(bench.node) as link, bench.worker(via=link.address, ttl=10):
-            until(lambda: bench.counts("idle_workers") == [1], "the worker waits")
-            publish_large(bench)
-            bench.is_finished(1)
+def worker_log(bench: Bench) -> str:
+    return pathlib.Path(bench.node.workspace.path, f"{bench.node.name}-{bench.kind}.log").read_text()
 
-    for_each_kind(workspace, "4s", try_out)
+
+def give_back_twice(bench: Bench, *later: str) -> None:
+    with thin_link(bench.node) as link, bench.worker(*later, via=link.address, ttl=10):
+        until(lambda: bench.counts("idle_workers") == [1], "the worker waits")
+        publish_large(bench)
+        said = f"{bench.kind} gives the job back each time"
+        until(lambda: worker_log(bench).count("use a longer lease") == 2, said, wait_s=60)
+        check_equal(bench.counts("unfinished", "failures"), [1, 0], bench.kind)
+
+
+def test_a_job_that_needs_longer_than_its_lease_loses_no_attempt(workspace: Workspace) -> None:
+    for_each_kind(workspace, "4s", give_back_twice)
 
 
 def test_a_job_for_one_of_several_queues_loses_no_attempt(workspace: Workspace) -> None:
     def try_out(bench: Bench) -> None:
         bench.add(f"{bench.kind}-later")
-        with thin_link(bench.node) as link:
-            with bench.worker(f"{bench.kind}-later", via=link.address, ttl=10):
-                until(lambda: bench.counts("idle_workers") == [1], "the worker waits")
-                publish_large(bench)
-                until(lambda: bench.counts("unfinished") == [0], "the job ends", wait_s=60)
-                bench.is_finished(1)
+        give_back_twice(bench, f"{bench.kind}-later")
 
     for_each_kind(workspace, "4s", try_out)
+
+
+def test_parallel_jobs_that_share_a_thin_link_lose_no_attempt(workspace: Workspace) -> None:
+    def try_out(bench: Bench) -> None:
+        for _ in range(5):
+            publish_large(bench)
+        options = {"concurrency": 3, "patience": 3, "ttl": 10}
+        with thin_link(bench.node, 2 * RATE) as link:
+            with bench.worker(via=link.address, **options):
+                until(lambda: bench.counts("unfinished") == [0], f"{bench.kind} ends", wait_s=120)
+                bench.is_finished(5)
+                check("may or may not" not in worker_log(bench), worker_log(bench))
+
+    for_each_kind(workspace, "6s", try_out)
 
 
 def test_a_job_that_does_not_arrive_goes_to_another_worker(workspace: Workspace) -> None:
     def try_out(bench: Bench) -> None:
         publish_large(bench)
-        log = pathlib.Path(workspace.path, f"{bench.node.name}-{bench.kind}.log")
         with thin_link(bench.node, RATE // 10) as link, bench.worker(via=link.address, ttl=10):
             until(lambda: bench.counts("held") == [1], "the distant worker has taken the job")
             bench.node.ctl("work", bench.kind, "--consumer=q", "--drain", "--", "true")
             bench.is_finished(1)
-            until(lambda: "use a longer lease" in log.read_text(), f"{bench.kind} says why")
+            until(lambda: "use a longer lease" in worker_log(bench), f"{bench.kind} says why")
 
     for_each_kind(workspace, "5s", try_out)
 

@@ -1,10 +1,12 @@
 // The loop that gives a worker's caller its next job, until the worker is stopped.
 
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
 
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/coordination/client_worker_private.h"
+#include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_refuse.h"
 
 enum { FULL_RETRY_MS = 1000 }; // Each refusal is an entry in the log.
@@ -31,6 +33,10 @@ static int s_step (dt_worker_t *self, bool *is_ready)
     }
     if (atomic_load (&self->is_stopped)) {
         return DT_NO_MESSAGE;
+    }
+    if (take->hold.token == 0 && client_now_ms () < self->rest_ms) {
+        (void) poll (NULL, 0, CLIENT_WORKER_RETRY_MS);
+        return DT_SUCCESS;
     }
     if (take->hold.token == 0) {
         return self->search ? client_worker_search (self) : client_worker_take (self);

@@ -71,7 +71,7 @@ struct dt_worker {
     bool takes_ahead;
 
     client_worker_take_t take;
-    int64_t arrival_ms;  // How long a page may take after one was given back; 0: a lease.
+    int64_t rest_ms;     // It takes no job before this time.
     uint32_t wait_ms;    // Of the last take. 0 if a job has come since.
     dt_result_t *reply;  // To the last request of dt_worker_next.
     dt_result_t *page;   // The jobs point into it,

@@ -189,7 +189,7 @@ static void s_mind_arrival (dt_worker_t *self)
 {
     client_worker_take_t *take = &self->take;
     const uint32_t lease_ms = take->hold.lease_ms;
-    const int64_t end_ms = take->reading_ms + (self->arrival_ms ? self->arrival_ms : lease_ms);
+    const int64_t end_ms = take->reading_ms + lease_ms;
     const int64_t now_ms = client_now_ms ();
     if (take->is_given_back || atomic_load (&self->is_stopped) ||
         (now_ms < take->extend_ms && now_ms < end_ms)) {
@@ -204,7 +204,7 @@ static void s_mind_arrival (dt_worker_t *self)
         client_worker_notify (self, DT_NOTICE_RETRYING, DT_TIMEOUT,
                               "a job has not arrived within its lease of %" PRIu32
                               " ms, and is offered to other workers; on this link, use a longer "
-                              "lease (dtctl work --lease) or a smaller batch",
+                              "lease (dtctl work --lease), or take fewer jobs at once",
                               lease_ms);
         (void) dt_client_take_end (self->client, &self->queue, take->hold.token, &self->options,
                                    NULL);
@@ -230,11 +230,10 @@ static int s_ask_for_page (dt_worker_t *self)
         s_mind_arrival (self);
     }
     code = client_waiter_wait (&reading, code);
-    const int64_t took_ms = client_now_ms () - take->reading_ms;
     if (take->is_given_back) {
-        self->arrival_ms = 2 * took_ms; // If no other worker takes the jobs, they will arrive.
+        // It rests for as long again, which leaves the link to the client's other workers.
+        self->rest_ms = 2 * client_now_ms () - take->reading_ms;
     } else if (code == DT_SUCCESS) {
-        self->arrival_ms = took_ms > take->hold.lease_ms ? 0 : self->arrival_ms;
         take->reading_ms = 0;
     }
     return code;

@@ -145,6 +145,7 @@ int64_t client_silence_deadline_ms (const dt_client_t *self, const client_slot_t
 }
 
 // Messages are asked for again and again, so a read that gave up would only fill the link with copies.
+// The reply to a settle waits behind the jobs of the client's other workers.
 bool client_silence_is_in_overtime (dt_client_t *self, const client_slot_t *slot,
                                     const client_frame_t *frame)
 {
@@ -157,6 +158,7 @@ bool client_silence_is_in_overtime (dt_client_t *self, const client_slot_t *slot
     }
     const bool may_wait = slot->operation == PROTOCOL_TOPIC_READ ||
                           slot->operation == PROTOCOL_TAKE_READ ||
+                          slot->operation == PROTOCOL_SETTLE ||
                           (slot->is_brief && now_ms < frame->sent_ms + self->patience_ms);
     // The reply would have come before that to a ping which was sent after the deadline.
     const client_silence_t *silence = &self->loop->links[frame->link].silence;
@@ -165,7 +167,7 @@ bool client_silence_is_in_overtime (dt_client_t *self, const client_slot_t *slot
            silence->heard_ms > frame->sent_ms + client_silence_step_ms (self);
 }
 
-// Choose a second connection to the same node for a renewal. False: there is none yet.
+// Choose a second connection to the same node for a renewal or a take. False: there is none yet.
 static bool s_divert (dt_client_t *self, client_slot_t *slot, const client_frame_t *frame)
 {
     const int64_t pinged_ms = self->loop->links[frame->link].silence.pinged_ms;
@@ -212,7 +214,8 @@ int64_t client_silence_check (dt_client_t *self, client_slot_t *slot, const clie
         return since_ms + client_silence_first_ms (self, slot->operation);
     }
     const bool is_backed_up = client_silence_is_backed_up (self, frame->link);
-    if (is_backed_up && is_renewal && s_divert (self, slot, frame)) {
+    // The lease of a take's jobs runs, and cannot be extended before the reply has brought its token.
+    if (is_backed_up && (is_renewal || slot->operation == PROTOCOL_TAKE) && s_divert (self, slot, frame)) {
         return 0;
     }
     const client_silence_t *silence = &self->loop->links[frame->link].silence;

@@ -123,7 +123,8 @@ export class Silence {
       const quiet = now - Math.max(leftAt, last && !isOvertaken ? last.time : 0);
       const patience = LOST_MS * 2 ** call.silences + (isOvertaken ? 0 : loadMs);
       if (this.isBackedUp) {
-        const twin = isRenewal && core.nodes.twinOf(link);
+        // The lease of a take's jobs cannot be extended before the reply has brought its token.
+        const twin = (isRenewal || request.operation === protocol.TAKE) && core.nodes.twinOf(link);
         if (twin) core.resend(call, twin);
         else if (request.write && loadMs && quiet >= LATE_MS) doubted.add(call.group);
       } else if (quiet >= patience && !request.plain) {

@@ -41,7 +41,6 @@ export class Source {
   #options;
   #working;
   #queueId = 0;
-  #patience = 0; // for a page, after one was given back; 0: a lease
   /** @type {Take | undefined} */ #take;
   /** @type {Take | undefined} */ #ahead; // its successor, if that was asked for early
 
@@ -127,15 +126,9 @@ export class Source {
   async #read(take, signal) {
     const { client } = this.#place;
     const began = Math.min(client.now, take.reading);
-    try {
-      const wait = this.#options.drain ? DRAIN_MS : WAIT_MS;
-      await take.read(wait, this.#patience || take.lease, signal);
-    } finally {
-      const took = client.now - began;
-      // If no other worker takes the jobs, they will arrive.
-      if (take.isGivenBack) this.#patience = 2 * took;
-      else if (take.unstarted.length && took > take.lease) this.#patience = 0;
-    }
+    await take.read(this.#options.drain ? DRAIN_MS : WAIT_MS, signal);
+    // A rest leaves the link to the client's other workers.
+    if (take.isGivenBack) await pause(client.now - began, signal);
   }
 
   /** @param {AbortSignal} signal */

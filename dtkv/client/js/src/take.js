@@ -34,7 +34,7 @@ const INTERRUPTED = 'its worker stops';
 const LOST = 'lost before the start, which can cost an attempt';
 const UNANSWERED = 'a request for jobs got no answer, so unstarted jobs may lose an attempt';
 const TOO_SLOW =
-  'and is offered to other workers; on this link, use a longer lease or a smaller batch';
+  'and is offered to other workers; on this link, use a longer lease, or take fewer jobs at once';
 export const TIMED_OUT = 'the job timeout has passed';
 const READ_FROM = 0; // asks for the job's message in the reply to a take
 const SHORT_JOB = 0.01; // of the lease; after a longer job, an unnoticed outage could lose the next take
@@ -130,19 +130,14 @@ export class Take {
     return this.#client.core.nodes.losses > this.#losses;
   }
 
-  /** In ms. */
-  get lease() {
-    return this.#lease;
-  }
-
   /**
-   * Read the next page of jobs into `unstarted`, unless it takes longer than `patience`.
-   * @param {number} wait in ms @param {number} patience in ms @param {AbortSignal} signal
+   * Read the next page of jobs into `unstarted`, unless it takes longer than a lease.
+   * @param {number} wait in ms @param {AbortSignal} signal
    */
-  async read(wait, patience, signal) {
+  async read(wait, signal) {
     const sent = this.#client.now;
     this.reading = Math.min(this.reading, sent + (this.#keeper ? 0 : wait));
-    this.#mindArrival(this.reading, patience);
+    this.#mindArrival(this.reading);
     try {
       const body = await this.#request(protocol.TAKE_READ, [this.token, this.#offset, wait], {
         wait,
@@ -165,11 +160,11 @@ export class Take {
   }
 
   /**
-   * Keep the jobs while their page crosses the link, but offer them to other workers in the end.
-   * @param {number} since the last look @param {number} patience in ms
+   * Keep the jobs while their page crosses the link, but offer them to other workers after a lease.
+   * @param {number} since the last look
    */
-  #mindArrival(since, patience) {
-    const end = this.reading + patience;
+  #mindArrival(since) {
+    const end = this.reading + this.#lease;
     const due = Math.min(since + this.#lease / 3, end);
     const minder = (this.#minder = this.#after(due - this.#client.now, async () => {
       const isOver = () => this.#minder !== minder || this.#ending;
@@ -179,7 +174,7 @@ export class Take {
       const holds = await extension.then(Boolean, () => false);
       if (isOver()) return;
       if (!holds) this.reading = this.#client.now; // it has no jobs, or the group is down
-      if (!holds || due < end) return this.#mindArrival(looked, patience);
+      if (!holds || due < end) return this.#mindArrival(looked);
       const text = `a job has not arrived within its lease of ${this.#lease} ms, ${TOO_SLOW}`;
       warn(this.#client, this.path, text);
       this.isGivenBack = true;

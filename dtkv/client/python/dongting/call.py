@@ -39,6 +39,7 @@ from .operations import (
     LOCK_RENEW,
     SESSION_KEEPALIVE,
     SESSION_OPEN,
+    TAKE,
     TAKE_EXTEND,
     TAKE_READ,
     TOPIC_READ,
@@ -106,7 +107,7 @@ class Call:
         self.failures = 0
         self.patience = SILENCE_S  # of the next attempt
         self.sent = 0.0  # the last attempt
-        self.twin: Optional[Link] = None  # a renewal has left its connection for this one
+        self.twin: Optional[Link] = None  # a renewal or take has left its connection for this one
         self.renews = request.operation in RENEWALS or request.operation == SESSION_KEEPALIVE
         self.needs_leader = not request.reads or self.renews or request.operation == SESSION_OPEN
         self.strangers = 0  # nodes that do not know the group
@@ -284,7 +285,9 @@ class Call:
         if now < since + FIRST_S - STEP_S / 2 and not self.renews:
             return min(since + FIRST_S, self.deadline) - now
         is_backed_up = silence.is_backed_up()
-        if is_backed_up and self.renews and now >= silence.pinged + STEP_S:
+        # The lease of a take's jobs cannot be extended before the reply has brought its token.
+        is_urgent = self.renews or self.request.operation == TAKE
+        if is_backed_up and is_urgent and now >= silence.pinged + STEP_S:
             twin = self.engine.links.twin(self.link)
             if twin and twin.silence.pinged > now - STEP_S:
                 self.twin = twin

@@ -52,7 +52,6 @@ class Source:
         self._engine = engine
         self._terms = terms
         self._queue_id = 0
-        self._patience = 0.0  # for a page, after one was given back; 0: a lease
         self._take: Optional[Take] = None  # the latest one
         self._ahead: Optional[Take] = None  # its successor, if that was asked for early
         self._answering_group = engine.places.route([path])
@@ -112,12 +111,9 @@ class Source:
 
     async def _read(self, take: Take, wait: float) -> Reply:
         began = min(self._engine.kernel.now, take.reading or FOREVER)
-        reply = await take.read(wait, self._patience or take.lease)
-        took = self._engine.kernel.now - began
-        if take.is_given_back:
-            self._patience = 2 * took  # if no other worker takes the jobs, they will arrive
-        elif take.unstarted and took > take.lease:
-            self._patience = 0.0
+        reply = await take.read(wait)
+        if take.is_given_back:  # a rest leaves the link to the client's other workers
+            await self._engine.nap(self._engine.kernel.now - began)
         return reply
 
     def _new_take(self, wait: float, is_ahead: bool = False) -> Take:

@@ -28,7 +28,7 @@ LOST = "lost before the start, which can cost an attempt"
 UNANSWERED = "a request for jobs got no answer, so unstarted jobs may lose an attempt"
 TOO_SLOW = (
     "%r: a job has not arrived within its lease of %g s, and is offered to other workers; "
-    "on this link, use a longer lease or a smaller batch"
+    "on this link, use a longer lease, or take fewer jobs at once"
 )
 REST_S = 1.0  # a worker starts no job for so long after the store had no room
 NO_ROOM_DELAY_MS = 5000  # longer than the rest, so that a job that never fits lets others pass
@@ -145,14 +145,14 @@ class Take:
         failures = self.failures() if now >= self.timeout_at else []
         return [*failures, raw(do.TAKE_END, [self._path, self._token])]
 
-    async def read(self, wait: float, patience: float) -> Reply:
-        """Add the next page of jobs to `unstarted`, unless it takes longer than `patience`."""
+    async def read(self, wait: float) -> Reply:
+        """Add the next page of jobs to `unstarted`, unless it takes longer than a lease."""
         sent, body = self._kernel.now, [self._path, self._token, self._offset, round(wait * 1000)]
         options = self.options._replace(timeout=self.options.timeout + wait, wait=wait)
         if self.reading is None:
             self.reading = sent + (0.0 if self.holding else wait)
         answered: Promise[None] = Promise(self._kernel)
-        self._kernel.background(self._mind_arrival(answered, patience))
+        self._kernel.background(self._mind_arrival(answered))
         try:
             reply = await self._engine.ask(raw(do.TAKE_READ, body, reads=True), options)
         finally:
@@ -171,11 +171,11 @@ class Take:
             self.end()
         return reply
 
-    async def _mind_arrival(self, answered: Promise[None], patience: float) -> None:
-        """Keep the jobs while their page crosses the link, but offer them to other workers in the end."""
+    async def _mind_arrival(self, answered: Promise[None]) -> None:
+        """Keep the jobs while their page crosses the link, but offer them to other workers after a lease."""
         kernel, looked = self._kernel, self.reading
         while looked is not None and self.reading is not None:
-            end = self.reading + patience
+            end = self.reading + self.lease
             await kernel.wait(answered, min(looked + self.lease / 3, end))
             if answered.known or self.ending.known:
                 return
