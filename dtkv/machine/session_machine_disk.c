@@ -150,9 +150,10 @@ void session_disk_note_query (session_disk_t *disk)
 void session_disk_fail_query (session_machine_t *self)
 {
     (void) s_fail (self, "read", dt_machine_failure ());
-    dt_log_error (self->disk->env, s_part,
-                  "if the files are damaged, stop the node and empty %s; the next start rebuilds them",
-                  s_directory (self->disk));
+    dt_log_error (
+        self->disk->env, s_part,
+        "if the files are damaged, stop the node and empty %s; the next start rebuilds them",
+        s_directory (self->disk));
 }
 
 static void s_close (dt_machine_t *machine)

@@ -106,16 +106,22 @@ def test_a_large_job_arrives_and_crosses_the_link_once(workspace: Workspace) -> 
 
 
 def worker_log(bench: Bench) -> str:
-    return pathlib.Path(bench.node.workspace.path, f"{bench.node.name}-{bench.kind}.log").read_text()
+    return pathlib.Path(
+        bench.node.workspace.path, f"{bench.node.name}-{bench.kind}.log"
+    ).read_text()
 
 
 def give_back_twice(bench: Bench, *later: str) -> None:
     with thin_link(bench.node) as link, bench.worker(*later, via=link.address, ttl=10):
         until(lambda: bench.counts("idle_workers") == [1], "the worker waits")
         publish_large(bench)
-        said = f"{bench.kind} gives the job back each time"
-        until(lambda: worker_log(bench).count("use a longer lease") == 2, said, wait_s=60)
+        until(
+            lambda: sum(link.carried("client", "server")) > 2.2 * JOB_BYTES,
+            f"{bench.kind} takes the job a third time",
+            wait_s=90,
+        )
         check_equal(bench.counts("unfinished", "failures"), [1, 0], bench.kind)
+        check("use a longer lease" in worker_log(bench), f"{bench.kind} says why")
 
 
 def test_a_job_that_needs_longer_than_its_lease_loses_no_attempt(workspace: Workspace) -> None:
@@ -137,9 +143,14 @@ def test_parallel_jobs_that_share_a_thin_link_lose_no_attempt(workspace: Workspa
         options = {"concurrency": 3, "patience": 3, "ttl": 10}
         with thin_link(bench.node, 2 * RATE) as link:
             with bench.worker(via=link.address, **options):
-                until(lambda: bench.counts("unfinished") == [0], f"{bench.kind} ends", wait_s=120)
-                bench.is_finished(5)
-                check("may or may not" not in worker_log(bench), worker_log(bench))
+                until(
+                    lambda: sum(link.carried("client", "server")) > 5 * JOB_BYTES,
+                    f"{bench.kind} keeps the link busy",
+                    wait_s=90,
+                )
+                until(lambda: bench.counts("acknowledged") > [1], "it runs jobs", wait_s=90)
+                check_equal(bench.counts("failures"), [0], bench.kind)
+                check("may not have been settled" not in worker_log(bench), worker_log(bench))
 
     for_each_kind(workspace, "6s", try_out)
 

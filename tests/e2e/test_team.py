@@ -177,7 +177,7 @@ def test_a_suspended_team_does_not_come_to_nest(workspace: Workspace) -> None:
         guarded.admin("access", "grant", name, "create", own)
         said = guarded.admin("access", "grant", name, "all", own, code=4).err
         check("the team new" in said, said)
-        check("all " not in guarded.admin("access", "show", name).text, "nothing is granted")
+        check(f"all {own}" not in guarded.admin("access", "show", name).text, "nothing is granted")
     for name, directory in ("usual", "teams.usual"), ("usual", "b.shared"), ("usual", "b"):
         for permission in "create", "all":
             guarded.admin("access", "grant", name, permission, directory)

@@ -488,7 +488,8 @@ START_TEST (a_page_whose_write_was_lost_gets_into_no_answer_and_no_snapshot)
     ck_assert_int_eq (pwrite (fd, old, sizeof old, ROW_OFFSET), sizeof old);
     close (fd);
     ck_assert_int_eq (s_open (), 0);
-    ck_assert_ptr_nonnull (strstr (s_ask ("SELECT v FROM t"), "not the one last written"));
+    ck_assert_ptr_null (strstr (s_ask ("SELECT v FROM t"), "old"));
+    ck_assert_ptr_nonnull (strstr (dt_machine_failure (), "not the one last written"));
     ck_assert_ptr_nonnull (strstr (s_snapshot_failure (), "not the one last written"));
     s_finish ();
 }

@@ -215,7 +215,8 @@ int64_t client_silence_check (dt_client_t *self, client_slot_t *slot, const clie
     }
     const bool is_backed_up = client_silence_is_backed_up (self, frame->link);
     // The lease of a take's jobs runs, and cannot be extended before the reply has brought its token.
-    if (is_backed_up && (is_renewal || slot->operation == PROTOCOL_TAKE) && s_divert (self, slot, frame)) {
+    if (is_backed_up && (is_renewal || slot->operation == PROTOCOL_TAKE) &&
+        s_divert (self, slot, frame)) {
         return 0;
     }
     const client_silence_t *silence = &self->loop->links[frame->link].silence;

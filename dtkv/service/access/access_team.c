@@ -9,10 +9,11 @@
 #include "dtkv/service/cluster/admin_quotas.h"
 #include "transport/protocol/protocol_operation.h"
 
-#define MARKERS "once"
+#define MARKERS          "once"
 #define PARTLY_SUSPENDED "partly suspended: revoke both `all` and `create` to suspend it"
 
-#define MARKERS_QUOTA ((protocol_quota_t){.keys_max = 100000, .bytes_max = 32 << 20, .disk_max = 1 << 20})
+#define MARKERS_QUOTA                                                                              \
+    ((protocol_quota_t){.keys_max = 100000, .bytes_max = 32 << 20, .disk_max = 1 << 20})
 
 typedef struct {
     access_team_t *team;
@@ -464,7 +465,8 @@ static int s_prepare_markers (const s_setup_t *self)
 static bool s_grant (access_rule_t *rule, const char *permission, dt_bytes_t path)
 {
     dt_buffer_t line = {0};
-    dt_buffer_printf (&line, "%s %.*s%c", permission, (int) path.bytes, (const char *) path.data, 0);
+    dt_buffer_printf (&line, "%s %.*s%c", permission, (int) path.bytes, (const char *) path.data,
+                      0);
     const bool is_new = access_rule_add (rule, (const char *) line.data);
     dt_buffer_deinit (&line);
     return is_new;
