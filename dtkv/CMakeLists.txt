@@ -12,7 +12,7 @@ endforeach ()
 # The store as a state machine of raft.
 dt_library (dt_dtkv
     SOURCES machine/dtkv_config.c machine/dtkv_machine.c machine/rules_board.c machine/session_machine.c machine/session_machine_snapshot.c
-            machine/machine_history.c machine/machine_removals.c machine/machine_warnings.c machine/rules_edition.c machine/rules_transfer.c
+            machine/machine_history.c machine/machine_past.c machine/machine_removals.c machine/machine_warnings.c machine/rules_edition.c machine/rules_transfer.c
             machine/session_machine_disk.c
             machine/watch_feed.c machine/watch_memory.c
     LINK dt_dtkv_core dt_raft dt_protocol)

@@ -17,6 +17,7 @@ dt_library (dt_raft
             machine/raft_machine_calls.c machine/raft_machine_held.c machine/raft_machine_pacing.c machine/raft_machine_reads.c machine/raft_turns.c
             machine/raft_machine_disk.c machine/raft_machine_report.c snapshot/raft_snapshot_resume.c
             node/raft_node_inspect.c
+            machine/raft_machine_past.c machine/raft_replay.c node/raft_node_past.c snapshot/raft_snapshot_past.c
             ttl/raft_ttl_actor.c ttl/raft_times.c group/raft_group_time.c group/raft_wall_watch.c
             group/raft_clocks.c group/raft_group_wall.c
             group/raft_group_topics.c machine/raft_machine_topics.c machine/raft_machine_takes.c

@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/dtkv_store_past.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
@@ -64,6 +65,7 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     self->types = (dtkv_types_t){.tree = &self->tree, .limits = &self->limits};
     dtkv_sessions_init (&self->sessions, &self->limits);
     dtkv_history_init (&self->history, options->history_bytes_max, options->history_share);
+    self->history.focus = options->focus;
     self->history_saved_above = options->history_saved_above;
     self->command = options->command;
     self->command_argument = options->command_argument;
@@ -428,6 +430,9 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *sent, dt_buffe
     }
     if (__builtin_expect (self->tree.remains != NULL, 0)) {
         dtkv_temporaries_purge_earliest (&self->tree.temporaries);
+    }
+    if (dtkv_has_tree && __builtin_expect (self->history.focus != NULL, 0)) {
+        dtkv_store_note_writer (self, entry);
     }
     self->who = NULL;
     if (__builtin_expect (dtkv_store_will_review (self), 0)) {

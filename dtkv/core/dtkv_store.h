@@ -50,6 +50,7 @@ typedef struct dtkv_store_options {
     uint64_t history_bytes_max; // of the last changes kept (dtkv_history.h), of this node only; 0:
                                 // none, and no watches
     dtkv_history_share_t *history_share; // borrowed: with other stores of the node; NULL: none
+    struct dtkv_focus *focus; // Borrowed, for a replay of the past (dtkv_focus.h); otherwise NULL.
     uint64_t history_saved_above; // A history with a higher limit is saved with snapshots. 0: none is.
     dtkv_command_fn *command; // NULL: it is a tree. Else only the sessions are used, and writes
                               // that they admit are the command's (dtkv/machine/session_machine.h)

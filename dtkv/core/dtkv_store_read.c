@@ -1,6 +1,7 @@
 #include "dtkv/core/dtkv_store_read.h"
 
 #include "dtkv/core/dtkv_long_read.h"
+#include "dtkv/core/dtkv_store_past.h"
 #include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
@@ -129,6 +130,11 @@ static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
 static bool s_answers_past (const dtkv_store_t *self, uint16_t *operation, dtkv_request_t *request,
                             dt_buffer_t *reply, int *code)
 {
+    *code = dtkv_store_remove_marks (self, *operation, request);
+    if (*code != 0) {
+        msgpack_write_nil (reply);
+        return true;
+    }
     *code = s_is_to_come (self, *operation, request) ? s_refuse_to_come (self)
             : self->tree.migration->is_used          ? s_judge_index (self, *operation, request)
                                                      : 0;

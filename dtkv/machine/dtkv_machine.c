@@ -22,6 +22,7 @@
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/machine_history.h"
+#include "dtkv/machine/machine_past.h"
 #include "dtkv/machine/machine_removals.h"
 #include "dtkv/machine/machine_warnings.h"
 #include "dtkv/machine/session_machine.h"
@@ -63,6 +64,7 @@ typedef struct {
     uint64_t latest_wall_ms;       // Of the entries since the last DTKV_REWIND.
     bool may_be_ahead;             // A schedule may be ahead of the clock.
     machine_removals_t removals;   // Other threads read it.
+    machine_past_t past;
 } s_machine_t;
 
 static s_machine_t *s_of (dt_machine_t *machine)
@@ -206,6 +208,7 @@ static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *bo
     rules_reader_note (&s_of (self)->rules, s_of (self)->store, entry);
     s_count_memory (s_of (self), dtkv_store_memory (s_of (self)->store), MEMORY_STEP);
     machine_removals_follow (&s_of (self)->removals, dtkv_store_tree (s_of (self)->store));
+    machine_past_follow (&s_of (self)->past, dtkv_store_tree (s_of (self)->store), entry);
     return code;
 }
 
@@ -348,6 +351,7 @@ static int s_restore_finish (dt_machine_t *self)
         }
         dtkv_store_retire (store, &machine->store);
         machine->store = store;
+        machine->past.whole_ms = 0;
         dtkv_store_tree (store)->topics->zones = machine->zones;
         dtkv_store_tell_sender (store, machine->sender);
         dtkv_store_tell_stale (store, machine->reads_stale);
@@ -455,6 +459,7 @@ static void s_destroy (dt_machine_t *self)
     watch_feed_destroy (&machine->watches);
     dtkv_store_destroy (&machine->store);
     raft_topic_outbox_deinit (&machine->outbox);
+    dtkv_focus_deinit (&machine->past.focus);
     for (s_limits_t *limits = machine->limits; limits;) {
         s_limits_t *older = limits->older;
         free (limits);
@@ -487,15 +492,49 @@ static const dt_machine_ops_t s_ops = {
     .destroy = s_destroy,
 };
 
-dt_machine_t *dtkv_machine_new (const dtkv_store_options_t *options)
+static dt_machine_t *s_new (const dtkv_store_options_t *options, bool is_replay)
 {
     s_machine_t *self = dt_zalloc (1, sizeof *self);
     self->machine.ops = &s_ops;
     self->options = *options;
-    self->options.outbox = &self->outbox;
+    self->options.outbox = is_replay ? NULL : &self->outbox;
+    self->options.focus = is_replay ? &self->past.focus : NULL;
     self->store = dtkv_store_new (&self->options);
     s_follow_limits (self);
     return &self->machine;
+}
+
+dt_machine_t *dtkv_machine_new (const dtkv_store_options_t *options)
+{
+    return s_new (options, false);
+}
+
+dt_machine_t *dtkv_machine_new_replay (const dt_machine_t *self, uint64_t history_bytes_max)
+{
+    const dtkv_store_options_t *own = &s_of_const (self)->options;
+    const dtkv_store_options_t options = {.limits = own->limits,
+                                          .node_sessions_max = own->node_sessions_max,
+                                          .hash_seed = own->hash_seed,
+                                          .history_bytes_max = history_bytes_max,
+                                          .group_id = own->group_id};
+    return s_new (&options, true);
+}
+
+void dtkv_machine_retire_replay (dt_machine_t *self, dt_machine_t **replay_p)
+{
+    dtkv_store_retire (s_of (self)->store, &s_of (*replay_p)->store);
+    s_destroy (*replay_p);
+    *replay_p = NULL;
+}
+
+machine_past_t *dtkv_machine_past (const dt_machine_t *self)
+{
+    return &s_of ((dt_machine_t *) self)->past;
+}
+
+uint64_t dtkv_machine_who (const dt_machine_t *self)
+{
+    return s_of_const (self)->who;
 }
 
 void dtkv_machine_let_watch (dt_machine_t *self, const dtkv_watches_options_t *options)

@@ -288,6 +288,17 @@ static void s_drop_machines (raft_node_group_t *groups, size_t count)
     free (groups);
 }
 
+static uint64_t s_past_bytes_max (const node_t *self)
+{
+    const uint64_t usual = UINT64_C (4) << 30;
+    struct statvfs disk;
+    if (self->config->past_bytes_max > 0 || statvfs (self->config->data_dir, &disk) != 0) {
+        return self->config->past_bytes_max;
+    }
+    const uint64_t tenth = (uint64_t) disk.f_blocks * disk.f_frsize / 10;
+    return tenth < usual ? tenth : usual;
+}
+
 static int s_new_node (node_t *self)
 {
     raft_node_group_t *groups = dt_zalloc (self->groups.count + 1, sizeof *groups);
@@ -359,6 +370,7 @@ static int s_new_node (node_t *self)
         .settings = self->config->steered ? *self->config->steered : (raft_node_settings_t){0},
     };
     node_options_take (&options, self->config);
+    options.past_bytes_max = s_past_bytes_max (self);
     options.guard.shuts_out = rules_board_shuts_out;
     options.guard.is_closed = node_keys_need_rules (self->config) ? rules_board_is_empty : NULL;
     const peer_address_t listening =

@@ -11,6 +11,7 @@
 #include "base/dt_planted.h"
 #include "raft/machine/raft_machine_calls.h"
 #include "raft/machine/raft_machine_internal.h"
+#include "storage/log/log_writer_actor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_index.h"
@@ -185,6 +186,7 @@ static int64_t s_wake_at_ns (const raft_machine_host_t *self)
     const int64_t takes_ns = raft_machine_takes_due_ns (self);
     wake_at_ns = takes_ns < wake_at_ns ? takes_ns : wake_at_ns;
     wake_at_ns = self->held_due_ns < wake_at_ns ? self->held_due_ns : wake_at_ns;
+    wake_at_ns = self->past_due_ns < wake_at_ns ? self->past_due_ns : wake_at_ns;
     wake_at_ns = self->chunk_due_ns < wake_at_ns ? self->chunk_due_ns : wake_at_ns;
     wake_at_ns = self->commit_ns < wake_at_ns ? self->commit_ns : wake_at_ns;
     for (size_t i = 0; i < self->waiting_count; i++) {
@@ -216,6 +218,9 @@ static void s_settle (raft_machine_host_t *self)
     raft_machine_finish_snapshot (self);
     if (self->ending) {
         raft_machine_end_streams (self);
+    }
+    if (__builtin_expect (self->past_reads != NULL, 0)) {
+        raft_machine_serve_past (self);
     }
     raft_machine_push (self);
     if (self->chunk_due_ns != FIBER_FOREVER && self->env->now_ns (self->env) >= self->chunk_due_ns) {
@@ -516,7 +521,8 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
                 raft_machine_take_plan (self, requests, i, index);
                 code = RAFT_MACHINE_FORWARDED;
             }
-            if (code == RAFT_MACHINE_FORWARDED) {
+            if (code == RAFT_MACHINE_FORWARDED ||
+                (code > 0 && self->past && raft_machine_ask_past (self, requests, i, code))) {
                 waiting++;
                 continue;
             }
@@ -566,6 +572,7 @@ static void s_status (raft_machine_host_t *self, machine_status_t *status)
 {
     status->count += self->machine->ops->status (self->machine, &status->pairs);
     status->count += raft_machine_topic_status (self, &status->pairs);
+    status->count += raft_machine_past_status (self, &status->pairs);
     if (raft_machine_stream_status (self, status)) {
         return;
     }
@@ -662,6 +669,10 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
     case MACHINE_OPEN:
         raft_machine_open (self, (machine_open_t *) message);
         return;
+    case MACHINE_BASE:
+    case LOG_WRITER_READ_DONE:
+        raft_machine_take_past (self, message);
+        return;
     case WATCH_QUERY:
     case WATCH_IDLE:
         raft_watch_sender_handle (self->to_watch, message);
@@ -689,7 +700,7 @@ static void s_run (void *argument)
     for (;;) {
         actor_message_t *message;
         int rc;
-        if (self->push_more || self->turns) {
+        if (self->push_more || self->turns || self->past_due_ns == 0) {
             fiber_yield ();
             rc = actor_receive (self->actor, &message, 0);
         } else {
@@ -718,6 +729,7 @@ static void s_run (void *argument)
     raft_machine_end_topic_waits (self);
     raft_machine_refuse_reads (self, DT_ERR_STOPPING, NULL);
     raft_machine_refuse_held (self, DT_ERR_STOPPING);
+    raft_machine_end_past (self);
     raft_machine_send_replies (self);
     raft_machine_close_streams (self);
     if (self->disk) {
@@ -734,6 +746,10 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
     self->talk = options->talk;
     self->relay = options->relay;
     self->held_due_ns = FIBER_FOREVER;
+    self->past = options->past;
+    self->log_writer = options->log_writer;
+    self->held_budget = options->held_budget;
+    self->past_due_ns = FIBER_FOREVER;
     self->chunk_due_ns = FIBER_FOREVER;
     self->commit_ns = FIBER_FOREVER;
     self->disk = raft_machine_is_on_disk (&self->talk, self->machine) ? self->talk.disk : NULL;

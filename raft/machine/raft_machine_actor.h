@@ -13,7 +13,9 @@
 
 #include "actors/actor.h"
 #include "raft/core/raft_config.h"
+#include "raft/machine/raft_held_budget.h"
 #include "raft/machine/raft_machine_talk.h"
+#include "raft/machine/raft_past_gauge.h"
 #include "raft/machine/raft_side_effects.h"
 #include "raft/machine/raft_topic_gate.h"
 #include "storage/log/log_entry.h"
@@ -46,6 +48,7 @@ enum {
     MACHINE_SNAPSHOT_CHUNK,       // machine_chunk_t
     MACHINE_RESTORED,             // machine_restored_t
     MACHINE_OPENED,               // machine_open_t
+    MACHINE_BASE,                 // machine_base_t: filled in and sent back
 };
 
 // What belongs to a snapshot beside the machine's bytes.
@@ -123,6 +126,20 @@ typedef struct {
     bool has_failed;   // The machine gives the snapshot up, and has logged why.
 } machine_chunk_t;
 
+// A piece of the snapshot with which a replay of the past begins (raft_past.h).
+typedef struct {
+    actor_message_t message;
+    uint64_t serial;         // Of the replay.
+    uint64_t offset;         // In the snapshot's content. At 0, the snapshot actor chooses the base:
+    raft_past_start_t start; // the newest one that is this old, or else the oldest one.
+    uint64_t index, term;    // Of the base. 0 stands for the empty state.
+    bool is_oldest;
+    int rc;            // 0, or why the base cannot be read.
+    dt_buffer_t bytes; // Owned. It is empty after the last piece.
+    uint64_t total_bytes;
+    uint32_t level; // That of the base's configuration.
+} machine_base_t;
+
 // The first message to a machine on disk.
 typedef struct {
     actor_message_t message;
@@ -172,6 +189,9 @@ typedef struct {
     size_t stack_bytes; // On which the machine's functions run; 0: a fiber's usual stack.
     void (*grow_heap) (bool ahead); // dt_heap_grow, for large restores and replays. May be NULL.
     const raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
+    const raft_past_gauge_t *past;       // Borrowed. NULL if the machine has no past.
+    actor_t *log_writer;                 // Set if `past` is.
+    raft_held_budget_t *held_budget;     // Borrowed, for replays. NULL: there is no limit.
 } raft_machine_host_options_t;
 
 // Create the actor on a host.

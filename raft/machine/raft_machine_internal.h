@@ -29,6 +29,7 @@ typedef struct {
 } raft_progress_t;
 
 typedef struct raft_topic_waiters raft_topic_waiters_t;
+typedef struct raft_machine_past raft_machine_past_t;
 
 // The connections of takes (raft_machine_takes.c).
 typedef struct {
@@ -106,6 +107,13 @@ struct raft_machine_host {
     raft_topic_outbox_t *outbox;         // The machine's, if there is a gate.
     raft_topic_waiters_t *topic_waiters; // Owned: the reads that wait for messages; or NULL.
     raft_machine_takes_t takes;
+
+    const raft_past_gauge_t *past;   // As in the options,
+    actor_t *log_writer;             // and so are
+    raft_held_budget_t *held_budget; // these.
+    raft_machine_past_t *past_reads; // Owned: the replay, and the reads that wait for it; or NULL.
+    int64_t past_due_ns;             // When they need their next turn; 0: at once.
+    uint64_t replays;                // How many there have been.
 };
 
 static inline void raft_machine_send_replies (raft_machine_host_t *self)
@@ -203,6 +211,22 @@ bool raft_machine_pass_on (raft_machine_host_t *self, const net_requests_t *requ
 // Run the reads that wait for a release again, if there has been one or their time has come.
 void raft_machine_retry_held (raft_machine_host_t *self);
 void raft_machine_refuse_held (raft_machine_host_t *self, int rc);
+
+// The machine has a past, and has refused a read with this code. Returns true if the read has been taken over.
+bool raft_machine_ask_past (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
+                            int code);
+
+// Give `past_reads`, which must exist, a turn. Call it between entries.
+void raft_machine_serve_past (raft_machine_host_t *self);
+
+// Take an answer that a replay has asked for.
+void raft_machine_take_past (raft_machine_host_t *self, actor_message_t *message);
+
+// Drop the replay, if there is one, and tell its readers to ask again.
+void raft_machine_end_past (raft_machine_host_t *self);
+
+// Add the figures about the past to a status. Returns their number.
+uint32_t raft_machine_past_status (const raft_machine_host_t *self, dt_buffer_t *map);
 
 // Queue the reads from position `from` on, of which there must be one. Takes the requests, and
 // self->progress.

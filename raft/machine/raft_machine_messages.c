@@ -42,6 +42,8 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (machine_open_t);
     case MACHINE_RESTORED:
         return sizeof (machine_restored_t);
+    case MACHINE_BASE:
+        return sizeof (machine_base_t);
     default:
         dt_unreachable ();
     }
@@ -69,6 +71,9 @@ static void s_message_free (actor_message_t *message)
     case MACHINE_COPY:
     case MACHINE_PROPOSE:
         dt_buffer_deinit (&((machine_copy_t *) message)->payload);
+        break;
+    case MACHINE_BASE:
+        dt_buffer_deinit (&((machine_base_t *) message)->bytes);
         break;
     default:
         break;

@@ -168,6 +168,7 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
     machine_restored_t *restored = raft_machine_message_new (MACHINE_RESTORED);
     raft_machine_send_outbox (self);
     raft_machine_end_topic_waits (self);
+    raft_machine_end_past (self);
     // A machine need not answer queries while its state is being replaced.
     raft_machine_refuse_reads (self, DT_ERR_NOT_READY,
                                "this node is loading a snapshot; try again soon");

@@ -13,6 +13,7 @@
 #include "raft/machine/raft_history.h"
 #include "raft/machine/raft_judge.h"
 #include "raft/machine/raft_pacer.h"
+#include "raft/machine/raft_past.h"
 #include "raft/machine/raft_relay.h"
 #include "raft/machine/raft_takes.h"
 #include "storage/snapshot/snapshot_check.h"
@@ -85,6 +86,8 @@ typedef struct {
     const raft_disk_ops_t *disk;
     // How the machine's history survives a restart.
     const raft_history_ops_t *history;
+    // How the machine answers queries about its distant past.
+    const raft_past_ops_t *past;
     // The feed by which the watch actor serves the machine's streams. If there is none, the machine's
     // own actor serves them, through the stream_* functions.
     raft_feed_t *(*feed) (dt_machine_t *machine);

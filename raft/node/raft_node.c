@@ -146,6 +146,9 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     if (options->reserve) {
         self->disk_keeper = disk_keeper_new (options->lanes[0].disk, options->reserve);
     }
+    if (options->talk.past && options->past_age_ms > 0 && options->past_bytes_max > 0) {
+        raft_node_keep_past (self);
+    }
     s_new_network (self, options);
     if (options->catalog) {
         self->keeper = raft_keeper_new (options->lanes[0].disk, self, &self->options);
@@ -171,7 +174,8 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
 bool raft_node_make_room (void *argument, vfs_t *inner, bool waits)
 {
     raft_node_t *self = argument;
-    return disk_keeper_make_room (self->disk_keeper, inner,
+    return raft_node_past_gives_way (self) ||
+           disk_keeper_make_room (self->disk_keeper, inner,
                                   waits && !atomic_load (&self->stopping));
 }
 
@@ -451,7 +455,7 @@ static void s_set_stop_order (raft_node_t *self)
 {
     size_t count = self->groups_count;
     self->stop_order =
-        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 4 + NETS_MAX,
+        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 5 + NETS_MAX,
                    sizeof (actor_t *));
     for (size_t i = 0; i < count; i++) {
         actor_t *actors[RAFT_HOSTED_ACTORS];
@@ -466,6 +470,9 @@ static void s_set_stop_order (raft_node_t *self)
         self->stop_order[self->stop_count++] = raft_watch_actor (self->watches[i]);
     }
     self->stop_order[self->stop_count++] = raft_times_actor (self->times);
+    if (self->past) {
+        self->stop_order[self->stop_count++] = self->past;
+    }
     if (self->disk_keeper) {
         self->stop_order[self->stop_count++] = disk_keeper_actor (self->disk_keeper);
     }

@@ -104,6 +104,8 @@ typedef struct {
     int64_t slow_ns;                 // see net_options_t
     uint32_t segment_bytes;          // of the logs; 0: default
     uint64_t snapshot_after_entries; // 0: never by entries
+    uint64_t past_age_ms;            // For so long the groups keep old snapshots and entries,
+    uint64_t past_bytes_max;         // as far as they fit into this space together.
     bool writes_gather;              // as if many groups wrote (net_crowd.h): for the simulator
     uint32_t replica_reads_min;      // see raft_core_options_t
     uint64_t catch_up_rate;          // bytes a second of snapshots to nodes that are behind, and of

@@ -240,6 +240,8 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
     storage_identity_t identity = {options->cluster_id, self->group_id, options->node_id};
     uint32_t stall_ms =
         options->election_timeout_ms > LOG_WRITER_STALL_MS ? options->election_timeout_ms : 0;
+    const uint64_t tail_bytes =
+        node->peers ? options->presets.values[GROUP_SETTING_SNAPSHOT_AFTER] / 2 : 0;
     s_name (self, "log", name);
     self->log_writer = log_writer_new (lane->disk, &(log_writer_options_t){
                                                        .name = name,
@@ -252,6 +254,9 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                        .check_ms = s_check_ms (node),
                                                        .env = s_env (node, self),
                                                        .reserve = options->reserve,
+                                                       .keeps_past = self->past.budget && node->past,
+                                                       .tail_bytes = tail_bytes,
+                                                       .giving_way_ns = &node->past_budget.giving_way_ns,
                                                    });
     s_name (self, "snapshot", name);
     self->snapshots = raft_snapshots_new (lane->disk, &(raft_snapshots_options_t){
@@ -268,11 +273,13 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                           .is_on_disk = is_on_disk,
                                                           .topic_gate = self->topic_gate,
                                                           .held_budget = &node->held_budget,
+                                                          .past = self->past.budget ? &self->past : NULL,
+                                                          .log_writer = log_writer_actor (self->log_writer),
                                                           .reserve = options->reserve,
                                                       });
 }
 
-static void s_new_machine (const raft_node_t *node, raft_hosted_t *self, dt_machine_t *machine)
+static void s_new_machine (raft_node_t *node, raft_hosted_t *self, dt_machine_t *machine)
 {
     char name[NAME_BYTES];
     s_name (self, "kv", name);
@@ -293,6 +300,9 @@ static void s_new_machine (const raft_node_t *node, raft_hosted_t *self, dt_mach
                                                                     .stack_bytes = node->options.machine_stack_bytes,
                                                                     .env = s_env (node, self),
                                                                     .group_id = self->group_id,
+                                                                    .past = self->past.budget ? &self->past : NULL,
+                                                                    .log_writer = log_writer_actor (self->log_writer),
+                                                                    .held_budget = &node->held_budget,
                                                                 });
 }
 
@@ -487,6 +497,8 @@ void raft_node_host (raft_node_t *self, const raft_node_group_t *group)
         group->contacts ? dt_memdup (group->contacts, sizeof *group->contacts) : NULL;
     atomic_fetch_add (&self->alive, !group->is_hidden);
     hosted->topic_gate = s_new_topic_gate (self, group);
+    const raft_past_ops_t *past = group->is_hidden ? NULL : self->options.talk.past;
+    hosted->past.budget = past && past->has_past (group->machine) ? &self->past_budget : NULL;
     raft_times_add_group (self->times, hosted->group_id);
     s_new_raft_group (self, hosted, group);
     s_new_disk_actors (self, hosted, group->machine);
@@ -614,6 +626,7 @@ int raft_node_close_group (raft_node_t *self, uint32_t group_id)
     s_on_ttl (self, hosted, s_remove_from_ttl);
     s_dismiss (hosted);
     s_strike (self, hosted);
+    atomic_fetch_sub (&self->past_budget.bytes, atomic_load (&hosted->past.bytes));
     if (!hosted->is_hidden && raft_group_failure (hosted->group) == 0) {
         atomic_fetch_sub (&self->alive, 1);
     }

@@ -31,6 +31,7 @@ typedef struct {
     raft_snapshots_t *snapshots;
     atomic_bool closing; // it is about to leave the node
     raft_topic_gate_t *topic_gate; // Owned. NULL if its machine cannot have topics.
+    raft_past_gauge_t past;        // All zero if its machine has no past.
 } raft_hosted_t;
 
 struct raft_node {
@@ -53,6 +54,8 @@ struct raft_node {
     raft_pace_t pace;                             // of all groups' snapshots
     raft_topic_budget_t topic_budget;             // Of all groups' message files.
     raft_held_budget_t held_budget;               // Of all groups' snapshots in memory.
+    raft_past_budget_t past_budget;               // Of all groups' old snapshots and entries.
+    actor_t *past;                                // It enforces that. NULL if no past is kept.
     atomic_size_t alive;                          // groups that have not failed
     atomic_uint level;                            // The highest that its groups have had.
     atomic_uint group_changes;                    // How many groups were opened or closed.
@@ -71,6 +74,12 @@ struct raft_node {
 
 // Set the limits that all groups share, before the first group is hosted.
 void raft_node_init_budgets (raft_node_t *self, const raft_memory_t *memory);
+
+// Create the actor `past` (raft_node_past.c).
+void raft_node_keep_past (raft_node_t *self);
+
+// The disk is full. Have the past deleted, and wait a moment. False if that cannot help any more.
+bool raft_node_past_gives_way (raft_node_t *self);
 
 // Make the actors of a group and let them run, if the node runs.
 void raft_node_host (raft_node_t *self, const raft_node_group_t *group);

@@ -48,6 +48,8 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (snapshot_origin_t);
     case SNAPSHOT_KEEP:
         return sizeof (snapshot_keep_t);
+    case SNAPSHOT_TRIM:
+        return sizeof (snapshot_trim_t);
     case SNAPSHOT_LOADED:
         return sizeof (snapshot_loaded_t);
     case SNAPSHOT_SAVED:
@@ -118,14 +120,14 @@ static int s_prune_once (raft_snapshots_t *self)
     }
     unsigned keep = raft_snapshots_lack_room (self) ? 1 : self->options.keep;
     keep = needed > keep ? needed : keep;
-    if (fiber_now_ns () >= self->kept.until_ns || raft_snapshots_lack_room (self)) {
-        return snapshot_store_prune (self->store, keep, NULL);
+    raft_snapshot_past_review (self);
+    uint64_t spared[LOG_BASES_MAX + 1] = {self->kept.index};
+    size_t spared_count = fiber_now_ns () < self->kept.until_ns;
+    for (uint32_t i = 0; i < self->past.count; i++) {
+        spared[spared_count++] = self->past.bases[i].log.index;
     }
-    int rc = 0;
-    for (unsigned i = keep; rc == 0 && i < (unsigned) count && i < LISTED_MAX; i++) {
-        rc = infos[i].index == self->kept.index ? 0 : snapshot_store_remove (self->store, &infos[i]);
-    }
-    return rc;
+    return snapshot_store_prune_except (self->store, keep, spared,
+                                        raft_snapshots_lack_room (self) ? 0 : spared_count, NULL);
 }
 
 // The backup may have many other groups to fetch first.
@@ -226,6 +228,18 @@ static void s_handle (raft_snapshots_t *self, actor_message_t *message)
         break;
     case SNAPSHOT_KEEP:
         s_keep (self, ((snapshot_keep_t *) message)->index);
+        break;
+    case MACHINE_BASE:
+        raft_snapshot_past_read (self, (machine_base_t *) message);
+        return;
+    case SNAPSHOT_TRIM:
+        raft_snapshot_past_offer (self, ((snapshot_trim_t *) message)->bytes_limit);
+        break;
+    case LOG_WRITER_RETAINED:
+        raft_snapshot_past_on_retained (self, (log_writer_retained_t *) message);
+        break;
+    case LOG_WRITER_READ_DONE:
+        raft_snapshot_past_on_read (self, (log_writer_read_done_t *) message);
         break;
     case SNAPSHOT_CANCEL:
         raft_snapshot_send_cancel (self, ((snapshot_cancel_t *) message)->node_id);

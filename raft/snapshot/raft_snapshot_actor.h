@@ -32,6 +32,7 @@ enum {
     SNAPSHOT_REUSE,      // snapshot_reuse_t: the client is answered here, or see SNAPSHOT_UNUSABLE
     SNAPSHOT_ORIGIN,     // snapshot_origin_t: not answered
     SNAPSHOT_KEEP,       // snapshot_keep_t: not answered
+    SNAPSHOT_TRIM,       // snapshot_trim_t, from the actor `past`: not answered
     // Snapshot actor to group.
     SNAPSHOT_LOADED = 450, // snapshot_loaded_t
     SNAPSHOT_SAVED,        // snapshot_saved_t
@@ -61,6 +62,12 @@ typedef struct {
     actor_message_t message;
     uint64_t index;
 } snapshot_keep_t;
+
+// Drop the past that is too old, and more until it takes less than the limit.
+typedef struct {
+    actor_message_t message;
+    uint64_t bytes_limit;
+} snapshot_trim_t;
 
 // At any time, but one after the other, and not while the machine takes a snapshot (one that is
 // being saved all the same is given up first). Its answer tells when the machine has the state.
@@ -129,13 +136,6 @@ typedef struct {
     uint64_t bytes;            // on disk
 } snapshot_received_t;
 
-// The memory that the snapshots of all groups of a node take while they are held for backups.
-typedef struct {
-    uint64_t ceiling_bytes;                    // For them and the states together; 0: no limit.
-    const atomic_uint_least64_t *states_bytes; // Borrowed. It may be NULL if there is no limit.
-    atomic_uint_least64_t bytes;
-} raft_held_budget_t;
-
 typedef struct {
     const char *name;              // of the actor
     vfs_t *vfs;                    // borrowed
@@ -159,6 +159,8 @@ typedef struct {
     bool has_history;    // The machine can save a history (raft_history.h).
     raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
     raft_held_budget_t *held_budget; // Borrowed. NULL: there is no limit.
+    raft_past_gauge_t *past;         // Borrowed. NULL if the machine has no past.
+    actor_t *log_writer;             // Set if `past` is.
 } raft_snapshots_options_t;
 
 // Create the actor on a host.

@@ -250,14 +250,15 @@ static void s_answer_loaded (snapshot_disk_t *self, int rc, bool found)
     }
     topic_manifest_deinit (&self->manifest);
     snapshot_reader_close (&self->reader);
+    if (loaded->rc == 0 && !self->installing) {
+        raft_snapshot_past_review (owner);
+    }
     actor_answer (owner->actor, owner->group, &loaded->message);
 }
 
-// The feature level of the snapshot that is being loaded. If its configuration cannot be read, the
-// load fails in s_answer_loaded.
-static uint32_t s_level (const snapshot_disk_t *self)
+uint32_t raft_snapshots_level (const snapshot_reader_t *reader)
 {
-    const snapshot_meta_t *meta = snapshot_reader_meta (self->reader);
+    const snapshot_meta_t *meta = snapshot_reader_meta (reader);
     raft_config_t *config = dt_malloc (sizeof *config);
     const int rc = raft_config_decode (meta->config, meta->config_bytes, config);
     const uint32_t level = rc == 0 ? config->level : 0;
@@ -281,7 +282,7 @@ static int s_send_piece (snapshot_disk_t *self)
     machine_restore_t *restore = raft_machine_message_new (MACHINE_RESTORE);
     restore->first = self->loading_first;
     restore->last = bytes == 0;
-    restore->level = restore->last ? s_level (self) : 0;
+    restore->level = restore->last ? raft_snapshots_level (self->reader) : 0;
     restore->digest = self->info.state_digest;
     self->loading_first = false;
     self->loading_last = restore->last;

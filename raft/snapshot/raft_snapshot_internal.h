@@ -3,7 +3,7 @@
 //
 // Fibers, all of the actor's group: "main" takes messages and never waits for anything else; "disk"
 // saves and loads (raft_snapshot_disk.c); "receive" takes in what a leader sends; one "send" for
-// each node that is sent to; "read" answers clients. All but the first live as long as they have
+// each node that is sent to; "read" answers clients; "base" reads for a replay; "prune". All but the first live as long as they have
 // something to do. They share the store, which allows that, and the fields below.
 
 #ifndef RAFT_SNAPSHOT_INTERNAL_H
@@ -13,6 +13,7 @@
 #include "actors/fiber/fiber_condition.h"
 #include "base/dt_env.h"
 #include "raft/snapshot/raft_snapshot_actor.h"
+#include "storage/log/log_writer_actor.h"
 #include "storage/snapshot/snapshot_image.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "transport/net/net_messages.h"
@@ -22,6 +23,19 @@ typedef struct snapshot_disk snapshot_disk_t;
 typedef struct snapshot_sender snapshot_sender_t;
 typedef struct snapshot_receiver snapshot_receiver_t;
 typedef struct snapshot_serving snapshot_serving_t;
+
+typedef struct {
+    log_base_t log;
+    uint64_t created_ms;
+} raft_base_t;
+
+// All zero while the group has no snapshot.
+typedef struct {
+    uint64_t floor;                   // No older snapshot is a base.
+    raft_base_t bases[LOG_BASES_MAX]; // Oldest first. The last one is what the group stands on.
+    uint32_t count;
+    bool has_unneeded; // A former base is still to be removed.
+} raft_past_t;
 
 struct raft_snapshots {
     actor_t *actor;                   // owned by its host
@@ -42,6 +56,7 @@ struct raft_snapshots {
     raft_files_t *files;              // Owned. NULL if the machine cannot have topics.
     snapshot_sender_t *senders;       // that were not cancelled
     unsigned fibers;                  // besides main
+    raft_past_t past;                 // See raft_snapshot_past.c.
     fiber_condition_t *ended;         // one of them has ended
     struct {
         uint64_t index; // See snapshot_keep_t.
@@ -71,6 +86,27 @@ void raft_snapshots_see_error (raft_snapshots_t *self, int rc);
 // Send a body to a node, best effort; takes head and blob (may be NULL) over.
 void raft_snapshots_send (raft_snapshots_t *self, uint32_t node_id, uint64_t term, uint8_t kind,
                           dt_buffer_t *head, dt_blob_t *blob);
+
+// The feature level of a snapshot; 0 if its configuration cannot be read.
+uint32_t raft_snapshots_level (const snapshot_reader_t *reader);
+
+// --- the past (raft_snapshot_past.c) -------------------------------------------------------------
+
+// Choose the bases anew from the files, and offer them to the log writer. This waits for the disk.
+void raft_snapshot_past_review (raft_snapshots_t *self);
+
+// Offer the present bases that are not too old.
+void raft_snapshot_past_offer (raft_snapshots_t *self, uint64_t bytes_limit);
+
+// Give up the bases below an index. They go, with their log, at the next raft_snapshots_prune.
+void raft_snapshot_past_end (raft_snapshots_t *self, uint64_t index);
+
+// The log writer's answers.
+void raft_snapshot_past_on_retained (raft_snapshots_t *self, const log_writer_retained_t *retained);
+void raft_snapshot_past_on_read (raft_snapshots_t *self, const log_writer_read_done_t *done);
+
+// Fill in a piece of a base, and send it back to the machine.
+void raft_snapshot_past_read (raft_snapshots_t *self, machine_base_t *piece);
 
 // --- checking (raft_snapshot_check.c) ------------------------------------------------------------
 

@@ -36,22 +36,14 @@ struct snapshot_serving {
 
 bool raft_snapshot_serving_charge (snapshot_serving_t *self, uint64_t bytes)
 {
-    raft_held_budget_t *budget = self->snapshots->options.held_budget;
-    if (!budget || budget->ceiling_bytes == 0) {
-        return true;
-    }
-    self->charged_bytes += bytes;
-    const uint64_t held_bytes = atomic_fetch_add (&budget->bytes, bytes) + bytes;
-    return held_bytes + atomic_load (budget->states_bytes) <= budget->ceiling_bytes;
+    return raft_held_budget_charge (self->snapshots->options.held_budget, &self->charged_bytes,
+                                    self->charged_bytes + bytes);
 }
 
 void raft_snapshot_serving_release (snapshot_serving_t *self)
 {
     snapshot_image_destroy (&self->held);
-    if (self->charged_bytes > 0) {
-        atomic_fetch_sub (&self->snapshots->options.held_budget->bytes, self->charged_bytes);
-    }
-    self->charged_bytes = 0;
+    (void) raft_held_budget_charge (self->snapshots->options.held_budget, &self->charged_bytes, 0);
     self->readers = 0;
 }
 

@@ -172,7 +172,9 @@ static int s_load_chain (log_recovery_t *self, uint64_t *seq)
             }
         }
         bool oldest = (header->flags & LOG_SEGMENT_RESTART) != 0 ||
-                      !s_numbers_has (&self->logs, header->prev_seq);
+                      !s_numbers_has (&self->logs, header->prev_seq) ||
+                      (self->options->drops_past &&
+                       header->first_index <= self->options->snapshot_index + 1);
         if (oldest && !s_salvage_goes_on (self, header)) {
             return 0;
         }

@@ -634,6 +634,26 @@ uint64_t log_store_bytes_after (const log_store_t *self, uint64_t index)
     return bytes;
 }
 
+uint64_t log_store_bytes_between (const log_store_t *self, uint64_t first, uint64_t last)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i + 1 < self->segment_count; i++) {
+        const log_segment_t *segment = self->segments[i];
+        bytes += segment->last_index >= first && segment->last_index <= last ? segment->file_bytes : 0;
+    }
+    return bytes;
+}
+
+uint64_t log_store_first_within (const log_store_t *self, uint64_t index, uint64_t bytes_max)
+{
+    uint64_t bytes = log_store_bytes_between (self, 0, index);
+    size_t at = 0;
+    while (bytes > bytes_max) {
+        bytes -= self->segments[at++]->file_bytes;
+    }
+    return self->segments[at]->header.first_index;
+}
+
 uint64_t log_store_bytes (const log_store_t *self)
 {
     uint64_t bytes = 0;

@@ -62,6 +62,7 @@ typedef struct {
                                  // from others, up to the report's lost_until [DISK-12]
     bool sets_aside;             // A repair is not done: delete no segment (log_aside.h).
     bool discard;                // leave repair: drop whatever is there, start after the snapshot
+    bool drops_past;             // Delete the segments that the snapshot covers, without reading them.
     bool salvage;                // log_store_open_readonly: of a CORRUPT log show what stands
                                  // before the damage, be that a whole segment
     log_progress_t progress;     // of long flushes
@@ -224,6 +225,12 @@ uint64_t log_store_durable (const log_store_t *self); // the last entry known to
 
 // Bytes of the sealed segments that begin after an entry.
 uint64_t log_store_bytes_after (const log_store_t *self, uint64_t index);
+
+// Bytes of the sealed segments that end with an entry from `first` to `last`.
+uint64_t log_store_bytes_between (const log_store_t *self, uint64_t first, uint64_t last);
+
+// What log_store_first would be if the segments that end up to an entry took at most so many bytes.
+uint64_t log_store_first_within (const log_store_t *self, uint64_t index, uint64_t bytes_max);
 
 // Bytes of disk the log takes: live segments and spares.
 uint64_t log_store_bytes (const log_store_t *self);

@@ -46,6 +46,10 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (log_writer_stalled_t);
     case LOG_WRITER_FAILED:
         return sizeof (log_writer_failed_t);
+    case LOG_WRITER_RETAIN:
+        return sizeof (log_writer_retain_t);
+    case LOG_WRITER_RETAINED:
+        return sizeof (log_writer_retained_t);
     default:
         dt_unreachable ();
     }
@@ -188,14 +192,7 @@ static void s_on_reset (log_writer_t *self, const log_writer_reset_t *reset)
     done->index = reset->index;
     done->term = reset->term;
     log_writer_answer (self, done);
-}
-
-static void s_on_compact (log_writer_t *self, uint64_t index)
-{
-    int rc = log_store_truncate_prefix (self->store, index);
-    if (rc != 0) {
-        log_writer_fail (self, rc);
-    }
+    log_writer_retain (self);
 }
 
 static void s_read (log_writer_t *self, const log_writer_read_t *read)
@@ -208,7 +205,7 @@ static void s_read (log_writer_t *self, const log_writer_read_t *read)
         done->previous_term = 0;
     }
     if (read->is_optional) {
-        log_writer_answer (self, done);
+        actor_answer (self->actor, read->reply_to ? read->reply_to : self->owner, &done->message);
         return;
     }
     if (done->rc == DT_ERR_CORRUPT && read->first <= self->unverified_until) {
@@ -376,6 +373,7 @@ static void s_handle (log_writer_t *self, actor_message_t *message)
     switch (message->type) {
     case LOG_WRITER_OPEN:
         log_writer_on_open (self, (log_writer_open_t *) message);
+        log_writer_retain (self);
         break;
     case LOG_WRITER_APPEND:
         s_on_append (self, (log_writer_append_t *) message);
@@ -387,8 +385,14 @@ static void s_handle (log_writer_t *self, actor_message_t *message)
         s_on_truncate (self, ((log_writer_index_t *) message)->index);
         break;
     case LOG_WRITER_COMPACT:
-        s_on_compact (self, ((log_writer_index_t *) message)->index);
+        self->unneeded = ((log_writer_index_t *) message)->index;
+        log_writer_compact (self);
         break;
+    case LOG_WRITER_RETAIN:
+        free (self->retain);
+        self->retain = (log_writer_retain_t *) message;
+        log_writer_retain (self);
+        return;
     case LOG_WRITER_READ:
         s_queue_read (self, message);
         return;
@@ -513,6 +517,7 @@ void log_writer_destroy (log_writer_t **self_p)
     *self_p = NULL;
     if (self) {
         free (self->persist);
+        free (self->retain);
         while (self->reads) {
             actor_message_t *message = self->reads;
             self->reads = message->next;

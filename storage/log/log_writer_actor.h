@@ -7,7 +7,7 @@
 // segments ahead of their use, a third one reads: for a replay, or for a follower that is behind. A
 // fourth one watches how long the first has been writing.
 //
-// All messages come from one actor, the owner; it sends OPEN first.
+// All messages come from one actor, the owner, unless they have a `reply_to`; it sends OPEN first.
 
 #ifndef LOG_WRITER_ACTOR_H
 #define LOG_WRITER_ACTOR_H
@@ -34,6 +34,9 @@ typedef struct {
     // second. 0: it never checks.
     uint32_t check_ms;
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
+    bool keeps_past;     // COMPACT drops only what RETAIN allows.
+    uint64_t tail_bytes; // Then OPENED shows only so much of the log that the snapshot covers.
+    const _Atomic int64_t *giving_way_ns; // Borrowed, or NULL: until then, space is being freed.
 } log_writer_options_t;
 
 enum { LOG_WRITER_STALL_MS = 1000 };
@@ -54,6 +57,8 @@ enum {
     LOG_WRITER_REPAIRED, // actor_message_t: the log has again what it lost: forget repair_until
     LOG_WRITER_NOTE,     // log_writer_index_t: entries up to here are committed; comes back as
                          // the hard state's commit
+    LOG_WRITER_RETAIN,   // log_writer_retain_t: answered by RETAINED when the log is open, and
+                         // again after each RESET
     // Log writer to owner.
     LOG_WRITER_OPENED = 150, // log_writer_opened_t
     LOG_WRITER_APPENDED,     // log_writer_appended_t
@@ -63,6 +68,7 @@ enum {
     LOG_WRITER_FULL,         // log_writer_full_t: the disk is full, or is not any more
     LOG_WRITER_STALLED,      // log_writer_stalled_t: a write takes too long, or has made progress
     LOG_WRITER_FAILED,       // log_writer_failed_t: final; after it come READ_DONEs at most
+    LOG_WRITER_RETAINED,     // log_writer_retained_t
 };
 
 typedef struct {
@@ -130,6 +136,7 @@ typedef struct {
     size_t bytes_max;     // at least one entry is read
     uint64_t cookie;      // the owner's; comes back
     bool is_optional;     // The group can do without these entries, so no error fails the log.
+    actor_t *reply_to;    // Of such a read. NULL: the owner.
 } log_writer_read_t;
 
 typedef struct {
@@ -163,6 +170,30 @@ typedef struct {
     int rc; // DT_ERR_DISK_FAILED or what the disk said; DT_ERR_NO_SPACE: after log_writer_hurry,
             // nothing beyond the last APPENDED was written
 } log_writer_failed_t;
+
+// A snapshot from which the log could be replayed.
+typedef struct {
+    uint64_t index, term; // Both are 0 for the empty state.
+    uint64_t bytes;       // What it costs to keep the snapshot.
+} log_base_t;
+
+enum { LOG_BASES_MAX = 10 };
+
+// Keep the log from the oldest base that it continues, and that takes less than the limit together with
+// the later bases and the log between them. The log after the last base stays in any case.
+typedef struct {
+    actor_message_t message;
+    actor_t *reply_to;
+    uint64_t bytes_limit;
+    uint32_t count;                  // At least 1.
+    log_base_t bases[LOG_BASES_MAX]; // Oldest first.
+} log_writer_retain_t;
+
+typedef struct {
+    actor_message_t message;
+    uint64_t index; // Of the base that was chosen.
+    uint64_t bytes; // What that choice costs.
+} log_writer_retained_t;
 
 // Create the actor on a host. The host owns the actor; the log writer itself lives until
 // log_writer_destroy, after the host was joined.

@@ -6,6 +6,7 @@
 #include "storage/log/log_writer_actor_internal.h"
 
 enum { SHORT_PAYLOAD = 8 * 1024 }; // about the longest path
+enum { GIVING_WAY_RETRY_NS = 10 * 1000 * 1000 };
 
 void log_writer_fail (log_writer_t *self, int rc)
 {
@@ -106,6 +107,11 @@ static void s_run_prepare (void *argument)
         }
         if (self->ending) {
             break;
+        }
+        const _Atomic int64_t *giving_way_ns = self->options.giving_way_ns;
+        if (rc == DT_ERR_NO_SPACE && giving_way_ns && fiber_now_ns () < atomic_load (giving_way_ns)) {
+            (void) fiber_condition_wait (self->prepare, fiber_now_ns () + GIVING_WAY_RETRY_NS);
+            continue;
         }
         self->no_spare = rc == DT_ERR_NO_SPACE;
         if (self->no_spare) {

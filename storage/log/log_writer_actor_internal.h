@@ -3,6 +3,7 @@
 //     log_writer_actor.c        messages, the loop, appends, flushes, cuts, reads
 //     log_writer_actor_open.c   recovery of log and hard state, and what the owner is told of it
 //     log_writer_actor_disk.c   how the disk is: full, stalled, failed; segments prepared ahead
+//     log_writer_actor_past.c   what is compacted, and what stays for the past
 
 #ifndef LOG_WRITER_ACTOR_INTERNAL_H
 #define LOG_WRITER_ACTOR_INTERNAL_H
@@ -30,6 +31,9 @@ struct log_writer {
     uint64_t repair_until;         // of the hard state
     uint64_t commit;               // the same
     uint64_t unverified_until;     // Recovery skipped covered segments up to this entry.
+    uint64_t unneeded;             // The owner does without the entries up to this one,
+    uint64_t unretained;           // and the past without those up to this one.
+    log_writer_retain_t *retain;   // Owned: the last one that came; or NULL.
     bool has_aside;                // The repair has set segments aside (log_aside.h).
     bool dirty;                    // entries were appended since the last flush began
     int64_t retry_ns;              // after a full disk: when to try again
@@ -81,6 +85,12 @@ void log_writer_end_write (log_writer_t *self, int64_t *write, int rc);
 fiber_fn log_writer_run_watch;
 // Start a fiber that is there only while it has something to do: most groups are idle.
 void log_writer_start_fiber (log_writer_t *self, const char *name, fiber_fn *fn);
+
+// log_writer_actor_past.c
+// Drop the segments that neither the owner nor the past needs.
+void log_writer_compact (log_writer_t *self);
+// Carry out the last RETAIN, if there is one.
+void log_writer_retain (log_writer_t *self);
 
 // log_writer_actor_open.c
 void log_writer_on_open (log_writer_t *self, const log_writer_open_t *open);

@@ -44,9 +44,9 @@ static void s_collect_terms (const log_store_t *store, log_writer_opened_t *open
     }
 }
 
-static int s_collect_configs (log_store_t *store, log_writer_opened_t *opened)
+static int s_collect_configs (log_store_t *store, uint64_t after, log_writer_opened_t *opened)
 {
-    for (uint64_t index = 0; (index = log_store_config_after (store, index)) > 0;) {
+    for (uint64_t index = after; (index = log_store_config_after (store, index)) > 0;) {
         log_batch_t *batch;
         int rc = log_store_read (store, index, index, 0, &batch);
         if (rc != 0) {
@@ -60,20 +60,25 @@ static int s_collect_configs (log_store_t *store, log_writer_opened_t *opened)
 
 // Say what the log holds. Recovery has noted its terms and where its CONFIG entries are, so only
 // those entries and the last one are read.
-static int s_describe (log_store_t *store, log_writer_opened_t *opened)
+static int s_describe (log_writer_t *self, uint64_t snapshot_index, log_writer_opened_t *opened)
 {
+    // A leader would otherwise send a new node the whole past instead of a snapshot.
+    log_store_t *store = self->store;
+    const uint64_t first = log_store_first_within (
+        store, snapshot_index, self->options.keeps_past ? self->options.tail_bytes : UINT64_MAX);
+    self->unneeded = first - 1;
     uint64_t last = log_store_last (store);
-    if (last < log_store_first (store)) {
+    if (last < first) {
         return 0;
     }
     log_batch_t *batch;
-    int rc = s_collect_configs (store, opened);
+    int rc = s_collect_configs (store, first - 1, opened);
     rc = rc ? rc : log_store_read (store, last, last, 0, &batch);
     if (rc != 0) {
         log_batch_unref (&opened->configs);
         return rc;
     }
-    opened->first = log_store_first (store);
+    opened->first = first;
     opened->last = last;
     opened->last_term = batch->entries[0].term;
     opened->last_cluster_time_ms = batch->entries[0].cluster_time_ms;
@@ -96,13 +101,13 @@ void log_writer_say_covered_damage (log_writer_t *self)
 static int s_scan (log_writer_t *self, const log_writer_open_t *open, log_writer_opened_t *opened)
 {
     opened->bytes_after_snapshot = log_store_bytes_after (self->store, open->snapshot_index);
-    int rc = s_describe (self->store, opened);
+    int rc = s_describe (self, open->snapshot_index, opened);
     if (rc != DT_ERR_CORRUPT || log_store_first (self->store) > open->snapshot_index) {
         return rc;
     }
     log_writer_say_covered_damage (self);
     rc = log_store_truncate_prefix (self->store, open->snapshot_index);
-    return rc ? rc : s_describe (self->store, opened);
+    return rc ? rc : s_describe (self, open->snapshot_index, opened);
 }
 
 // There is no hard state. A new group is made only where nothing else is [DISK-13].
@@ -201,6 +206,20 @@ static int s_begin_repair (log_writer_t *self, hard_state_value_t *value, uint64
     return hard_state_put (self->hard_state, value);
 }
 
+// Damage to the past must not keep the group from starting.
+static int s_open_without_past (log_writer_t *self, log_store_options_t options,
+                                log_report_t *report)
+{
+    log_report_t without;
+    options.drops_past = true;
+    if (options.snapshot_index == 0 || log_store_open (&options, &self->store, &without) != 0) {
+        return DT_ERR_CORRUPT;
+    }
+    log_writer_say_covered_damage (self);
+    *report = without;
+    return 0;
+}
+
 static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_state_value_t *value)
 {
     char path[1024];
@@ -221,6 +240,9 @@ static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_s
     };
     log_report_t report = {0};
     int rc = log_store_open (&options, &self->store, &report);
+    if (rc == DT_ERR_CORRUPT && self->options.keeps_past) {
+        rc = s_open_without_past (self, options, &report);
+    }
     s_say_opened (self, path, rc, &report);
     bool is_damaged = rc == DT_ERR_CORRUPT;
     if ((is_damaged || rc == DT_ERR_GAP) && open->may_repair) {

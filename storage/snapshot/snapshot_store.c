@@ -506,10 +506,19 @@ int snapshot_store_remove (snapshot_store_t *self, const snapshot_info_t *info)
     return self->failed ? self->failed : s_remove (self, info);
 }
 
+static bool s_is_among (uint64_t index, const uint64_t *indexes, size_t count)
+{
+    while (count > 0 && indexes[count - 1] != index) {
+        count--;
+    }
+    return count > 0;
+}
+
 // Decide which of `count` snapshots, newest first, go. Nothing goes unless a newer one is known to
 // be sound.
 static uint32_t s_choose (const snapshot_store_t *self, const snapshot_info_t *snapshots,
-                          uint32_t count, uint32_t keep, bool *go)
+                          uint32_t count, uint32_t keep, const uint64_t *spared,
+                          size_t spared_count, bool *go)
 {
     bool sound_before = false;
     uint32_t kept = 0;
@@ -517,7 +526,8 @@ static uint32_t s_choose (const snapshot_store_t *self, const snapshot_info_t *s
     for (uint32_t i = 0; i < count; i++) {
         const snapshot_verdict_t *verdict = s_verdict (self, &snapshots[i]);
         bool bad = verdict && !verdict->sound;
-        go[i] = sound_before && (bad || kept >= keep);
+        const bool is_old = kept >= keep && !s_is_among (snapshots[i].index, spared, spared_count);
+        go[i] = sound_before && (bad || is_old);
         kept += !bad && !go[i];
         chosen += go[i];
         sound_before = sound_before || (verdict && verdict->sound);
@@ -526,6 +536,12 @@ static uint32_t s_choose (const snapshot_store_t *self, const snapshot_info_t *s
 }
 
 int snapshot_store_prune (snapshot_store_t *self, uint32_t keep, uint32_t *removed)
+{
+    return snapshot_store_prune_except (self, keep, NULL, 0, removed);
+}
+
+int snapshot_store_prune_except (snapshot_store_t *self, uint32_t keep, const uint64_t *spared,
+                                 size_t spared_count, uint32_t *removed)
 {
     snapshot_info_t *snapshots;
     uint32_t count;
@@ -539,7 +555,7 @@ int snapshot_store_prune (snapshot_store_t *self, uint32_t keep, uint32_t *remov
         return rc;
     }
     bool *go = dt_zalloc (count, sizeof *go);
-    uint32_t chosen = s_choose (self, snapshots, count, keep, go);
+    uint32_t chosen = s_choose (self, snapshots, count, keep, spared, spared_count, go);
     for (uint32_t i = count; rc == 0 && i-- > 0;) { // the oldest first
         if (go[i]) {
             rc = s_remove (self, &snapshots[i]);

@@ -104,6 +104,10 @@ int snapshot_store_list (snapshot_store_t *self, snapshot_info_t *infos, uint32_
 // read a snapshot from its beginning to its end. *removed may be NULL.
 int snapshot_store_prune (snapshot_store_t *self, uint32_t keep, uint32_t *removed);
 
+// The same, but the sound snapshots with these indexes stay too.
+int snapshot_store_prune_except (snapshot_store_t *self, uint32_t keep, const uint64_t *spared,
+                                 size_t spared_count, uint32_t *removed);
+
 // Remove one file that snapshot_store_list has named. It may be back after a crash.
 int snapshot_store_remove (snapshot_store_t *self, const snapshot_info_t *info);
 

@@ -18,6 +18,7 @@
 #include "dtkv/core/tree/dtkv_stays.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_past.h"
 
 #define NOW UINT64_MAX
 
@@ -44,6 +45,7 @@ typedef struct {
     uint64_t index;
     uint64_t time_ms; // 0 if it is not known.
     dtkv_anchor_t anchor;
+    bool is_given; // The client has named its time.
 } s_cut_t;
 
 typedef struct {
@@ -99,6 +101,12 @@ static int s_refuse_lost (const s_search_t *self)
 
 static int s_refuse_uncertain (const s_search_t *self)
 {
+    if (self->ticket.from.is_given || self->ticket.to.is_given) {
+        return dtkv_refuse (self->view->why, PROTOCOL_REASON_FOREIGN_INDEX,
+                            "a write in group %" PRIu32 " may have come before or after that time, "
+                            "because it spans groups or a clock was set back; try a nearby time",
+                            self->view->tree->group_id);
+    }
     return dtkv_refuse (self->view->why, PROTOCOL_REASON_FOREIGN_INDEX,
                         "the clocks cannot show whether a write in group %" PRIu32
                         " came before or after that index",
@@ -107,7 +115,9 @@ static int s_refuse_uncertain (const s_search_t *self)
 
 // --- tickets -------------------------------------------------------------------------------------
 
-// The fields of a ticket, in the order of its encoding.
+enum { TICKET_NUMBERS_COUNT = 13 };
+
+// The fields of a ticket, in the order of its encoding. The request's `marked` follow, if it has any.
 #define TICKET_NUMBERS(ticket)                                                                     \
     {                                                                                              \
         &(ticket)->way, &(ticket)->from.index, &(ticket)->to.index, &(ticket)->from.time_ms,       \
@@ -116,22 +126,46 @@ static int s_refuse_uncertain (const s_search_t *self)
             &(ticket)->to.anchor.group, &(ticket)->to.anchor.index                                 \
     }
 
+void dtkv_diff_part_read_marks (msgpack_slice_t ticket, uint64_t marked[2])
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (ticket.data, ticket.bytes);
+    for (size_t i = 0; i < TICKET_NUMBERS_COUNT; i++) {
+        (void) msgpack_cursor_uint (&cursor);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        const uint64_t index = msgpack_cursor_uint (&cursor);
+        marked[i] = cursor.rc == 0 && protocol_past_is_marked (index) ? index : 0;
+    }
+}
+
+static s_cut_t s_first_cut (uint64_t index, uint64_t marked)
+{
+    const uint64_t time_ms = protocol_past_time_ms (marked);
+    return time_ms ? (s_cut_t){CUT_TIME, .time_ms = time_ms, .is_given = true}
+                   : (s_cut_t){CUT_OPEN, .index = index};
+}
+
 static int s_read_ticket (s_search_t *self)
 {
     const dtkv_scan_request_t *scan = &self->request->scan;
     s_ticket_t *ticket = &self->ticket;
     if (scan->ticket.bytes == 0) {
-        *ticket =
-            (s_ticket_t){WAY_LAST, .from = {CUT_OPEN, .index = scan->index}, .to.time_ms = NOW};
-        if (scan->to_index != 0) {
-            ticket->to = (s_cut_t){CUT_OPEN, .index = scan->to_index};
+        *ticket = (s_ticket_t){WAY_LAST, .from = s_first_cut (scan->index, scan->marked[0]),
+                               .to.time_ms = NOW};
+        if (scan->to_index != 0 || protocol_past_time_ms (scan->marked[1]) != 0) {
+            ticket->to = s_first_cut (scan->to_index, scan->marked[1]);
         }
         return 0;
     }
     msgpack_cursor_t cursor = dtkv_cursor_of (scan->ticket.data, scan->ticket.bytes);
     uint64_t *const numbers[] = TICKET_NUMBERS (ticket);
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+    _Static_assert(sizeof numbers / sizeof *numbers == TICKET_NUMBERS_COUNT, "the marks follow");
+    for (size_t i = 0; i < TICKET_NUMBERS_COUNT; i++) {
         *numbers[i] = msgpack_cursor_uint (&cursor);
+    }
+    if ((scan->marked[0] | scan->marked[1]) != 0) {
+        ticket->from.is_given = protocol_past_time_ms (msgpack_cursor_uint (&cursor)) != 0;
+        ticket->to.is_given = protocol_past_time_ms (msgpack_cursor_uint (&cursor)) != 0;
     }
     const bool is_by_time = (ticket->way == WAY_LAST || ticket->way == WAY_CREATED) &&
                             ticket->from.kind == CUT_TIME && ticket->to.kind == CUT_TIME;
@@ -141,7 +175,7 @@ static int s_read_ticket (s_search_t *self)
 
 static s_cut_t s_by_time (s_cut_t cut)
 {
-    return (s_cut_t){CUT_TIME, .time_ms = cut.time_ms, .anchor = cut.anchor};
+    return (s_cut_t){CUT_TIME, .time_ms = cut.time_ms, .anchor = cut.anchor, .is_given = cut.is_given};
 }
 
 static s_ticket_t s_ticket_to (const s_search_t *self, s_way_t way, uint64_t link)
@@ -172,6 +206,10 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
     dt_buffer_t encoded = {0};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         msgpack_write_uint (&encoded, *numbers[i]);
+    }
+    const uint64_t *marked = self->request->scan.marked;
+    for (size_t i = 0; i < 2 && (marked[0] | marked[1]) != 0; i++) {
+        msgpack_write_uint (&encoded, marked[i]);
     }
     msgpack_write_array (out, 3);
     msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
@@ -400,9 +438,13 @@ static int s_locate (const s_search_t *self, const s_cut_t *cut, uint64_t since,
             self->view->why, PROTOCOL_REASON_FOREIGN_INDEX,
             "the history no longer shows the time of that index, or the clock has been set back");
     }
+    // A state from before the group began is more likely a slip than a wish to remove everything.
+    const bool is_listing = self->request->flags & PROTOCOL_FLAG_PREVIOUS;
     const dtkv_moment_t moment = {cut->time_ms,
                                   cut->anchor,
                                   self->request->scan.margin_ms,
+                                  .is_given = cut->is_given,
+                                  .needs_group = cut->is_given && !is_listing,
                                   .is_bounded = since != NOW,
                                   .since = since != NOW ? since : 0,
                                   .until = *index};
@@ -616,6 +658,31 @@ static int s_answer (s_search_t *self, uint64_t start)
     return 0;
 }
 
+// The result is before the stay if the start of the diff is.
+static int s_locate_start (const s_search_t *self, uint64_t *start)
+{
+    const dtkv_turn_t *begin = self->stay.begin;
+    const bool is_whole = begin && begin->index > dtkv_history_complete_after (self->view->history);
+    return s_locate (self, &self->ticket.from, is_whole ? begin->index - 1 : NOW, start);
+}
+
+int dtkv_diff_part_locate (const dtkv_view_t *view, const dtkv_request_t *request, uint64_t time_ms,
+                           uint64_t *index)
+{
+    const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    s_search_t search = {NULL, view, request, path, .moments = dtkv_view_moments (view, path)};
+    search.ticket.from = s_first_cut (0, PROTOCOL_PAST_TIME | time_ms);
+    dtkv_stays_init (&search.stays, &search.moments, view->switches);
+    search.stay = dtkv_stays_at (&search.stays, NOW);
+    int code = s_locate_start (&search, index);
+    if (code == 0 && search.stay.begin && *index < search.stay.begin->index) {
+        code = dtkv_refuse (view->why, PROTOCOL_REASON_BEFORE_MOVE,
+                            "the subtree has changed groups since then");
+    }
+    dtkv_stays_deinit (&search.stays);
+    return code;
+}
+
 static int s_find (s_search_t *self)
 {
     s_ticket_t *ticket = &self->ticket;
@@ -636,9 +703,7 @@ static int s_find (s_search_t *self)
     }
     uint64_t start = 0;
     if (ticket->from.kind < CUT_OPEN && ticket->to.kind < CUT_OPEN) {
-        const bool is_whole =
-            begin && begin->index > dtkv_history_complete_after (self->view->history);
-        code = s_locate (self, &ticket->from, is_whole ? begin->index - 1 : NOW, &start);
+        code = s_locate_start (self, &start);
     }
     if (code == 0 && may_go_back && begin && start < begin->index) {
         s_refer_back (self, begin);

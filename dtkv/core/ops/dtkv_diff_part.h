@@ -25,6 +25,13 @@ int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
 
 void dtkv_diff_part_deinit (dtkv_diff_part_t *self);
 
+// Find an index at which the subtree of any read was as it was at a time. Returns 0, or a code and why.
+int dtkv_diff_part_locate (const dtkv_view_t *view, const dtkv_request_t *request, uint64_t time_ms,
+                           uint64_t *index);
+
+// The marked indexes of the diff that a ticket belongs to; 0 for one that had no mark.
+void dtkv_diff_part_read_marks (msgpack_slice_t ticket, uint64_t marked[2]);
+
 // The number that orders an event among those of the same key in other parts.
 uint64_t dtkv_diff_part_order (const dtkv_diff_part_t *self, const dtkv_event_t *event);
 

@@ -2,6 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_diff_part.h"
+#include "dtkv/core/ops/dtkv_diff_writes.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -206,11 +207,13 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
         if (request->flags == ONLY_MARKS) {
             count += protocol_types_is_path (first->path, first->path_bytes) &&
                      s_write_marks (view, own, &items);
+        } else if (dtkv_diff_lists_writes (request)) {
+            count += dtkv_diff_write_each (view, request, own, &items);
         } else if (first->before_bytes || last->after_bytes || is_merged) {
             s_write_change (&items, first, last, request->flags, is_merged ? part : NULL);
             count++;
         }
-        if (next && (count == request->items_max || items.bytes > request->bytes_max)) {
+        if (next && (count >= request->items_max || items.bytes > request->bytes_max)) {
             more = last;
         }
     }

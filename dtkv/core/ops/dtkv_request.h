@@ -38,6 +38,7 @@ typedef struct {
     uint64_t time_ms, later_writes; // What history_seek looks for.
     msgpack_slice_t ticket; // Of a diff that covers the whole tree; otherwise its data is NULL.
     uint64_t margin_ms;     // Of such a diff (dtkv_history_moments.h).
+    uint64_t marked[2]; // The two indexes as the client gave them, if they had marks (protocol_past.h).
 } dtkv_scan_request_t;
 
 typedef struct {

@@ -86,6 +86,7 @@ typedef struct {
 typedef struct {
     uint64_t bytes_max;           // 0: nothing is kept
     dtkv_history_share_t *share;  // borrowed, a second bound; NULL: there is none
+    struct dtkv_focus *focus;     // Borrowed: it says what is recorded. NULL: everything is.
     bool shares;                  // it is counted there
     bool rests;                   // nothing is recorded
     bool is_compact;              // It shares smaller images too. This may change between events.

@@ -17,6 +17,8 @@ typedef struct dtkv_history_dates {
     dt_buffer_t dates; // Both their indexes and their times ascend.
     size_t dropped;    // So many at the start are no longer needed.
     bool is_cut;       // dtkv_history_dates_limit has dropped some.
+    // In a replay: the state at this index, with which it began, was current at this time.
+    uint64_t opening_index, opening_ms;
 } dtkv_history_dates_t;
 
 void dtkv_history_dates_deinit (dtkv_history_dates_t *self);

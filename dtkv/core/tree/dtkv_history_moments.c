@@ -124,13 +124,15 @@ static uint64_t s_trusted_ms (const dtkv_moments_t *self, dtkv_dated_t entry)
 
 bool dtkv_moment_follows (dtkv_moment_t moment, uint64_t write_ms)
 {
-    return write_ms < moment.time_ms && moment.time_ms - write_ms >= moment.margin_ms;
+    return moment.is_given ? write_ms <= moment.time_ms
+                           : write_ms < moment.time_ms && moment.time_ms - write_ms >= moment.margin_ms;
 }
 
 static bool s_precedes (const dtkv_moments_t *self, dtkv_moment_t moment, dtkv_dated_t entry)
 {
     const uint64_t write_ms = s_period (self, entry).earliest_ms;
-    return write_ms > moment.time_ms && write_ms - moment.time_ms >= moment.margin_ms;
+    return write_ms > moment.time_ms &&
+           (moment.is_given || write_ms - moment.time_ms >= moment.margin_ms);
 }
 
 static uint64_t s_time_of_write (const dtkv_moments_t *self, uint64_t index)
@@ -163,6 +165,9 @@ uint64_t dtkv_moments_time_of (const dtkv_moments_t *self, uint64_t index)
     if (write_ms == 0 ||
         (after > history->first && dtkv_history_at (history, after - 1)->index == index)) {
         return write_ms;
+    }
+    if (history->focus) { // It lacks the writes at other paths.
+        return 0;
     }
     const uint64_t decision_ms = dtkv_history_dates_latest (self->decisions, index);
     if (decision_ms > write_ms) {
@@ -224,7 +229,7 @@ bool dtkv_moments_straddle (const dtkv_moments_t *self, uint64_t index, bool is_
     // The index stands for the last write or decision up to it.
     const uint64_t after = dtkv_history_find (history, index);
     const bool is_decision = dtkv_history_dates_time_of (self->decisions, index) != 0;
-    const uint64_t last = is_decision || after == history->first
+    const uint64_t last = is_decision || after == history->first || history->focus
                               ? index
                               : dtkv_history_at (history, after - 1)->index;
     const uint64_t first = dtkv_history_find (history, own.vote);
@@ -250,8 +255,12 @@ static bool s_opens_before (const dtkv_moments_t *self, dtkv_moment_t moment)
 {
     const uint64_t complete = dtkv_history_complete_after (self->history);
     const uint64_t opening = dtkv_history_dates_first (self->dates);
-    return complete == 0 ||
-           (opening >= complete &&
+    if (self->dates->opening_ms != 0 && self->dates->opening_index == complete &&
+        dtkv_moment_follows (moment, self->dates->opening_ms)) {
+        return true;
+    }
+    return (complete == 0 && !moment.needs_group) ||
+           (opening != 0 && opening >= complete &&
             dtkv_moment_follows (moment, dtkv_history_dates_time_of (self->dates, opening)));
 }
 
@@ -269,7 +278,8 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
                                                           : DTKV_MOMENT_FOUND;
     }
     const uint64_t question[] = {moment.time_ms,   moment.anchor.group, moment.anchor.index,
-                                 moment.margin_ms, moment.is_bounded,   moment.since};
+                                 moment.margin_ms, moment.is_bounded,   moment.since,
+                                 moment.is_given,  moment.needs_group};
     dtkv_moments_walk_t *walk = s_recall (self, question, sizeof question);
     const uint64_t from = dtkv_history_find (history, found);
     uint64_t position = from, touched = 0;

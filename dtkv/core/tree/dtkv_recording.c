@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_focus.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
@@ -65,10 +66,18 @@ static __attribute__ ((noinline)) void s_count_large (dtkv_tree_t *tree, size_t 
     }
 }
 
+// Whether anything at or below a path is recorded.
+static inline bool s_records (const dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
+{
+    const dtkv_history_t *history = tree->history;
+    return history && (__builtin_expect (!history->focus, 1) ||
+                       dtkv_focus_meets (history->focus, (msgpack_slice_t){path, bytes}));
+}
+
 void dtkv_tree_record_begin (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes,
                              const dtkv_node_t *before)
 {
-    if (!self->history) {
+    if (!s_records (self, path, path_bytes)) {
         return;
     }
     if (self->recording.has_overflowed) {
@@ -80,7 +89,7 @@ void dtkv_tree_record_begin (dtkv_tree_t *self, const uint8_t *path, size_t path
 
 void dtkv_tree_record_end (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *after)
 {
-    if (!self->history || self->recording.has_overflowed) {
+    if (!self->history || !self->history->recording) {
         return;
     }
     const size_t bytes = dtkv_history_end (self->history, change->index, after);
@@ -184,8 +193,9 @@ static bool s_foresee (dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t coun
 bool dtkv_recording_admit_subtree (dtkv_tree_t *tree, const dtkv_node_t *node,
                                    const dtkv_path_t *path)
 {
-    if (!tree->history || dtkv_node_subtree_nodes (node) == 1) {
-        return tree->history != NULL;
+    const bool records = s_records (tree, path->data, path->bytes);
+    if (!records || dtkv_node_subtree_nodes (node) == 1) {
+        return records;
     }
     const dtkv_directory_t *top = dtkv_node_directory (node);
     const uint64_t bound = dtkv_history_bound (tree->history);
@@ -219,8 +229,9 @@ static void s_leave_out_node (dtkv_recording_t *self, const dtkv_node_t *node)
 bool dtkv_recording_admit_span (dtkv_tree_t *tree, const dtkv_order_t *children,
                                 const dtkv_path_t *path, const dtkv_range_span_t *span)
 {
-    if (!tree->history || s_foresee (tree, path, span->values, span->bytes)) {
-        return tree->history != NULL;
+    const bool records = s_records (tree, path->data, path->bytes);
+    if (!records || s_foresee (tree, path, span->values, span->bytes)) {
+        return records;
     }
     // A gap that covers two siblings also covers those between them.
     dtkv_position_t last = span->end;
@@ -240,7 +251,7 @@ bool dtkv_recording_may_defer (const dtkv_tree_t *tree, const dtkv_path_t *path,
                                const dtkv_range_span_t *span)
 {
     return span->values >= tree->deferred_removal && tree->history->backlog.count == 0 &&
-           tree->recording.reserved_bytes == 0 &&
+           !tree->history->focus && tree->recording.reserved_bytes == 0 &&
            tree->recording.bytes + s_bytes_at_most (path, span) <=
                dtkv_history_bound (tree->history);
 }

@@ -6,6 +6,7 @@
 #include "dtkv/core/ops/dtkv_work.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/machine/machine_past.h"
 #include "dtkv/machine/machine_removals.h"
 #include "dtkv/machine/session_machine.h"
 #include "dtkv/node/zones/node_zones.h"
@@ -162,6 +163,7 @@ const raft_machine_talk_t node_machine_talk = {
     .is_sharded = dtkv_machine_is_sharded,
     .changed = dtkv_machine_changed,
     .history = &dtkv_machine_history_ops,
+    .past = &machine_past_ops,
     .feed = dtkv_machine_feed,
     .outbox = dtkv_machine_outbox,
     .may_want_copies = dtkv_machine_wants_copies,

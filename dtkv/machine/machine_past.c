@@ -1,0 +1,70 @@
+#include "dtkv/machine/machine_past.h"
+
+#include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/machine/dtkv_machine.h"
+
+enum { HISTORY_BYTES_MAX = 1024 * 1024 * 1024 }; // Of a replay.
+
+static dtkv_store_t *s_store (const dt_machine_t *machine)
+{
+    return dtkv_machine_store ((dt_machine_t *) machine);
+}
+
+static bool s_wants_replay (dt_machine_t *live, const raft_past_query_t *query, int code,
+                            raft_past_start_t *start)
+{
+    return dtkv_store_wants_replay (s_store (live), query, code, &dtkv_machine_past (live)->focus,
+                                    start);
+}
+
+static dt_machine_t *s_new_replay (dt_machine_t *live)
+{
+    dt_machine_t *replay = dtkv_machine_new_replay (live, HISTORY_BYTES_MAX);
+    dtkv_focus_copy (&dtkv_machine_past (replay)->focus, &dtkv_machine_past (live)->focus);
+    return replay;
+}
+
+static void s_forget_queries (dt_machine_t *live)
+{
+    dtkv_focus_deinit (&dtkv_machine_past (live)->focus);
+}
+
+static void s_tell_start (dt_machine_t *replay, uint64_t wall_ms)
+{
+    dtkv_store_tell_start (s_store (replay), wall_ms);
+}
+
+static int s_ask (dt_machine_t *live, dt_machine_t *replay, const raft_past_query_t *query,
+                  dt_buffer_t *reply)
+{
+    return dtkv_store_read_replay (s_store (replay), s_store (live), dtkv_machine_who (live), query,
+                                   &dtkv_machine_past (live)->focus, reply);
+}
+
+static uint64_t s_replay_bytes (const dt_machine_t *live, const dt_machine_t *replay)
+{
+    const dtkv_focus_t *focus = &dtkv_machine_past (replay)->focus;
+    return dtkv_most (dtkv_store_memory (s_store (live)), dtkv_store_memory (s_store (replay))) +
+           dtkv_history_bytes (dtkv_store_history (s_store (replay))) + focus->writes.bytes +
+           focus->texts.bytes;
+}
+
+static uint64_t s_earliest_ms (const dt_machine_t *live, raft_past_start_t oldest)
+{
+    const dtkv_tree_t *tree = dtkv_store_tree (s_store (live));
+    const bool is_whole = oldest.wall_ms != 0 && tree->forgotten <= oldest.index + tree->index_offset;
+    return is_whole ? oldest.wall_ms
+                    : dtkv_most (oldest.wall_ms, dtkv_machine_past (live)->whole_ms);
+}
+
+const raft_past_ops_t machine_past_ops = {
+    .has_past = dtkv_machine_is,
+    .wants_replay = s_wants_replay,
+    .new_replay = s_new_replay,
+    .forget_queries = s_forget_queries,
+    .tell_start = s_tell_start,
+    .ask = s_ask,
+    .replay_bytes = s_replay_bytes,
+    .retire = dtkv_machine_retire_replay,
+    .earliest_ms = s_earliest_ms,
+};

@@ -1,0 +1,231 @@
+// raft_snapshot_past - the snapshots that stay as bases for replays of the past (ADR 0167).
+//
+// This actor offers the log writer a list of bases, which is bounded by age and by number. The log writer
+// chooses the oldest one that it can afford to keep the log for, and the older ones are then removed.
+// The empty state counts as a base with the index 0.
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "raft/snapshot/raft_snapshot_internal.h"
+
+enum {
+    LISTED_MAX = 64,
+    BUDGET_PART = 4, // Bases take at most this part of the budget, unless there are only two.
+};
+
+// --- choosing ------------------------------------------------------------------------------------
+
+static void s_remove (raft_base_t *bases, uint32_t *count, uint32_t at)
+{
+    memmove (bases + at, bases + at + 1, (--*count - at) * sizeof *bases);
+}
+
+static void s_drop_oldest (raft_past_t *past)
+{
+    past->has_unneeded |= past->bases[0].log.bytes > 0;
+    s_remove (past->bases, &past->count, 0);
+}
+
+static uint64_t s_expiry_ms (const raft_snapshots_t *self, const raft_base_t *bases, uint32_t count)
+{
+    return count > 1 ? bases[1].created_ms + self->options.past->budget->age_ms : 0;
+}
+
+// Fill `bases` with the usable ones, oldest first. Those that would be kept anyway cost nothing.
+static uint32_t s_list (raft_snapshots_t *self, raft_base_t bases[static LISTED_MAX + 1])
+{
+    snapshot_info_t *names = dt_malloc (LISTED_MAX * sizeof *names);
+    const int listed = snapshot_store_list (self->store, names, LISTED_MAX);
+    uint32_t count = self->past.floor == 0;
+    bases[0] = (raft_base_t){0};
+    for (int i = listed < LISTED_MAX ? listed : LISTED_MAX; i-- > 0;) {
+        snapshot_info_t info = names[i];
+        snapshot_reader_t *reader = NULL;
+        if (info.index >= self->past.floor && info.index <= self->base &&
+            snapshot_reader_open (self->store, info.index, info.term, &reader, &info) == 0) {
+            const uint64_t bytes = (unsigned) i < self->options.keep ? 0 : info.file_bytes;
+            bases[count++] = (raft_base_t){{info.index, info.term, bytes}, info.created_ms};
+        }
+        snapshot_reader_close (&reader);
+    }
+    free (names);
+    return count;
+}
+
+// The position of the base whose loss leaves the shortest gap; or 0 if there are few enough.
+static uint32_t s_find_surplus (const raft_base_t *bases, uint32_t count, uint64_t bytes_max)
+{
+    uint32_t found = 0, costly = bases[0].log.bytes > 0;
+    uint64_t bytes = bases[0].log.bytes, shortest = UINT64_MAX;
+    for (uint32_t i = 1; i + 1 < count && bases[i].log.bytes > 0; i++) {
+        const uint64_t gap = bases[i + 1].log.index - bases[i - 1].log.index;
+        found = gap <= shortest ? i : found;
+        shortest = gap <= shortest ? gap : shortest;
+        bytes += bases[i].log.bytes;
+        costly++;
+    }
+    return count > LOG_BASES_MAX || (costly > 2 && bytes > bytes_max) ? found : 0;
+}
+
+void raft_snapshot_past_offer (raft_snapshots_t *self, uint64_t bytes_limit)
+{
+    raft_past_t *past = &self->past;
+    const uint64_t now_ms = (uint64_t) self->env->wall_ms (self->env);
+    while (past->count > 1 && (past->bases[0].log.index < past->floor ||
+                               s_expiry_ms (self, past->bases, past->count) <= now_ms)) {
+        s_drop_oldest (past);
+    }
+    if (past->count == 0) {
+        return;
+    }
+    log_writer_retain_t *retain = log_writer_message_new (LOG_WRITER_RETAIN);
+    retain->reply_to = self->actor;
+    retain->bytes_limit = raft_snapshots_lack_room (self) ? 0 : bytes_limit;
+    for (; retain->count < past->count; retain->count++) {
+        retain->bases[retain->count] = past->bases[retain->count].log;
+    }
+    actor_answer (self->actor, self->options.log_writer, &retain->message);
+}
+
+void raft_snapshot_past_review (raft_snapshots_t *self)
+{
+    if (!self->options.past || self->base == 0) {
+        return;
+    }
+    const uint64_t bytes_max = atomic_load (&self->options.past->budget->bytes_max);
+    raft_base_t *bases = dt_malloc ((LISTED_MAX + 1) * sizeof *bases);
+    uint32_t count = s_list (self, bases);
+    for (uint32_t at; count > 0 && (at = s_find_surplus (bases, count, bytes_max / BUDGET_PART));) {
+        s_remove (bases, &count, at);
+    }
+    const uint32_t first = count > LOG_BASES_MAX ? count - LOG_BASES_MAX : 0;
+    self->past.count = count - first;
+    memcpy (self->past.bases, bases + first, self->past.count * sizeof *bases);
+    free (bases);
+    raft_snapshot_past_offer (self, bytes_max);
+}
+
+void raft_snapshot_past_end (raft_snapshots_t *self, uint64_t index)
+{
+    self->past.floor = index > self->past.floor ? index : self->past.floor;
+}
+
+// --- what the log writer has chosen --------------------------------------------------------------
+
+static void s_run_prune (void *argument)
+{
+    raft_snapshots_see_error (argument, raft_snapshots_prune (argument));
+    raft_snapshots_fiber_ended (argument);
+}
+
+// The time of a base is that of its own entry, or else that of the next one.
+static void s_ask_time (raft_snapshots_t *self, uint64_t base, uint64_t index)
+{
+    log_writer_read_t *read = log_writer_message_new (LOG_WRITER_READ);
+    read->first = read->last = index;
+    read->cookie = base;
+    read->is_optional = true;
+    read->reply_to = self->actor;
+    actor_answer (self->actor, self->options.log_writer, &read->message);
+}
+
+void raft_snapshot_past_on_read (raft_snapshots_t *self, const log_writer_read_done_t *done)
+{
+    const uint64_t wall_ms = done->batch ? done->batch->entries[0].wall_ms : 0;
+    if (done->cookie != atomic_load (&self->options.past->index)) {
+        return;
+    }
+    if (wall_ms == 0 && (done->batch || done->first == done->cookie)) {
+        s_ask_time (self, done->cookie, done->first + 1);
+    } else {
+        atomic_store (&self->options.past->wall_ms, wall_ms);
+    }
+}
+
+void raft_snapshot_past_on_retained (raft_snapshots_t *self, const log_writer_retained_t *retained)
+{
+    raft_past_t *past = &self->past;
+    raft_past_gauge_t *gauge = self->options.past;
+    raft_snapshot_past_end (self, retained->index);
+    while (past->count > 1 && past->bases[0].log.index < past->floor) {
+        s_drop_oldest (past);
+    }
+    if (atomic_exchange (&gauge->index, retained->index) != retained->index) {
+        atomic_store (&gauge->wall_ms, 0);
+    }
+    if (atomic_load (&gauge->wall_ms) == 0) {
+        s_ask_time (self, retained->index, retained->index);
+    }
+    atomic_store (&gauge->expires_ms, s_expiry_ms (self, past->bases, past->count));
+    atomic_fetch_add (&gauge->budget->bytes,
+                      retained->bytes - atomic_exchange (&gauge->bytes, retained->bytes));
+    if (past->has_unneeded) {
+        past->has_unneeded = false;
+        raft_snapshots_fiber_start (self, "prune", s_run_prune, self);
+    }
+}
+
+// --- reading -------------------------------------------------------------------------------------
+
+typedef struct {
+    raft_snapshots_t *snapshots;
+    machine_base_t *piece; // Owned.
+} s_reading_t;
+
+static int s_read (raft_snapshots_t *self, machine_base_t *piece)
+{
+    snapshot_reader_t *reader = NULL;
+    snapshot_info_t info;
+    const uint8_t *data;
+    size_t bytes;
+    int rc = snapshot_reader_open (self->store, piece->index, piece->term, &reader, &info);
+    if (rc == 0 && piece->offset > info.total_bytes) {
+        rc = DT_ERR_NOT_FOUND; // Another file has taken its name.
+    }
+    if (rc == 0) {
+        snapshot_reader_seek (reader, piece->offset);
+        rc = snapshot_reader_next (reader, &data, &bytes);
+    }
+    if (rc == 0) {
+        dt_buffer_append (&piece->bytes, data, bytes);
+        piece->total_bytes = info.total_bytes;
+        piece->level = raft_snapshots_level (reader);
+    }
+    snapshot_reader_close (&reader);
+    return rc;
+}
+
+static void s_run_read (void *argument)
+{
+    const s_reading_t reading = *(s_reading_t *) argument;
+    raft_snapshots_t *self = reading.snapshots;
+    free (argument);
+    reading.piece->rc = reading.piece->index > 0 ? s_read (self, reading.piece) : 0;
+    actor_answer (self->actor, self->machine, &reading.piece->message);
+    raft_snapshots_fiber_ended (self);
+}
+
+// A snapshot is written after its entry, so its own date errs on the safe side.
+static void s_choose (const raft_past_t *past, machine_base_t *piece)
+{
+    uint32_t at = past->count > 0 ? past->count - 1 : 0;
+    while (at > 0 && (past->bases[at].created_ms > piece->start.wall_ms ||
+                      past->bases[at].log.index > piece->start.index)) {
+        at--;
+    }
+    piece->index = past->bases[at].log.index;
+    piece->term = past->bases[at].log.term;
+    piece->is_oldest = at == 0;
+}
+
+void raft_snapshot_past_read (raft_snapshots_t *self, machine_base_t *piece)
+{
+    if (piece->offset == 0) {
+        s_choose (&self->past, piece);
+    }
+    const s_reading_t reading = {self, piece};
+    raft_snapshots_fiber_start (self, "base", s_run_read, dt_memdup (&reading, sizeof reading));
+}
