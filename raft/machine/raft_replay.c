@@ -84,7 +84,9 @@ static int s_finish_base (raft_replay_t *self)
     if (rc == 0 && piece->index > 0) {
         talk->tell_level (self->machine, piece->level);
     }
-    talk->tell_pacer (self->machine, &self->host->pacer);
+    if (talk->tell_pacer) {
+        talk->tell_pacer (self->machine, &self->host->pacer);
+    }
     self->applied = piece->index;
     self->next = MAX (piece->index, 1);
     self->piece->message.free_fn (&self->piece->message);

@@ -105,6 +105,8 @@ void few_nodes_start (few_nodes_t *self, uint32_t id)
                        .memory_max = node->memory_max,
                        .catch_up_rate = node->catch_up_rate,
                        .reserve_bytes = node->reserve_bytes,
+                       .past_age_ms = node->past_age_ms,
+                       .past_bytes_max = node->past_bytes_max,
                        .checks_files = node->checks_files,
                        .placement = (sim_node_placement_t) (id % SIM_NODE_PLACEMENTS),
                        .segment_bytes = 64 * 1024,

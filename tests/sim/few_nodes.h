@@ -24,6 +24,8 @@ typedef struct {
     uint64_t catch_up_rate;     // Likewise.
     uint64_t history_bytes_max; // Likewise. The history is saved with snapshots. 0 means none.
     uint64_t reserve_bytes;     // Likewise. The disk's reserve. 0 means none.
+    uint64_t past_age_ms;       // Likewise. See sim_node_options_t,
+    uint64_t past_bytes_max;    // also for this.
     uint32_t sleep_after_ms;    // Likewise. For idle groups. 0 means never.
     bool has_cluster_actor;     // Likewise. It then also counts quotas across groups, as dtd does,
                                 // and the test cannot make node calls.

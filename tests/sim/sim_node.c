@@ -226,6 +226,7 @@ static raft_machine_talk_t s_talk (const sim_node_t *self)
     talk.take_time = self->options.take_time;
     talk.tell_pacer = talk.take_time ? s_tell_pacer : NULL;
     talk.feed = self->options.feed ? self->options.feed : talk.feed;
+    talk.past = self->options.past_age_ms ? talk.past : NULL;
     return talk;
 }
 
@@ -368,6 +369,8 @@ static void s_start_node (sim_node_t *self)
         .is_new = true,
         .server_version = "sim",
         .segment_bytes = self->options.segment_bytes,
+        .past_age_ms = self->options.past_age_ms,
+        .past_bytes_max = self->options.past_bytes_max ? self->options.past_bytes_max : UINT64_MAX,
         .writes_gather = self->options.writes_gather,
         .catch_up_rate = self->options.catch_up_rate,
         .replica_reads_min = self->options.replica_reads_min,

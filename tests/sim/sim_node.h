@@ -52,6 +52,8 @@ typedef struct {
     sim_port_reply_fn *reply;       // of the clients
     void *reply_argument;           //
     uint64_t reserve_bytes;         // kept on the disk for when it is full; 0: none
+    uint64_t past_age_ms;           // 0: its machines have no past.
+    uint64_t past_bytes_max;        // 0: only the disk limits it.
     uint64_t memory_max;            // for the states; 0: no limit
     uint32_t open_files_max;        // on the disk, about; 0: as many as a real node
     sim_node_placement_t placement; //
