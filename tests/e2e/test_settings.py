@@ -33,6 +33,8 @@ VALUES = {
     "backup-dir": ("/srv/a", "/srv/b", "/srv/c"),
     "backup-every": ("1h", "2h", "3d"),
     "backup-log-every": ("1s", "2s", "3m"),
+    "past-age": ("1h", "2d", "30m"),
+    "past-bytes-max": ("1GiB", "2GiB", "3GiB"),
     "backup-upload": ("a", "b", "c"),
     "backup-keep": ("1", "2", "3"),
     "backup-encrypt-to": tuple(digit * 64 for digit in "123"),
