@@ -114,7 +114,8 @@ void dtkv_store_note_writer (dtkv_store_t *self, const dt_entry_t *entry)
     }
     dtkv_focus_write_t write = {entry->index, entry->wall_ms, .writer = entry->principal};
     if (entry->type == DT_ENTRY_COMMAND) {
-        write.name = self->who ? (msgpack_slice_t){self->who->name, self->who->name_bytes} : write.name;
+        write.name =
+            self->who ? (msgpack_slice_t){self->who->name, self->who->name_bytes} : write.name;
         write.message = dtkv_patch_message (entry->operation, entry->payload, entry->payload_bytes);
     }
     dtkv_focus_note (self->history.focus, &write);

@@ -52,7 +52,8 @@ static uint64_t s_replay_bytes (const dt_machine_t *live, const dt_machine_t *re
 static uint64_t s_earliest_ms (const dt_machine_t *live, raft_past_start_t oldest)
 {
     const dtkv_tree_t *tree = dtkv_store_tree (s_store (live));
-    const bool is_whole = oldest.wall_ms != 0 && tree->forgotten <= oldest.index + tree->index_offset;
+    const bool is_whole =
+        oldest.wall_ms != 0 && tree->forgotten <= oldest.index + tree->index_offset;
     return is_whole ? oldest.wall_ms
                     : dtkv_most (oldest.wall_ms, dtkv_machine_past (live)->whole_ms);
 }

@@ -159,10 +159,9 @@ bool raft_machine_ask_past (raft_machine_host_t *self, const net_requests_t *req
         s_refuse_for_now (self, requests, at);
         return true;
     }
-    past->reads[past->count++] =
-        (s_read_t){net_requests_copy (requests, at), start,
-                   self->machine->ops->applied (self->machine),
-                   MIN (past->asked_ns + WAIT_MS * MS, requests->deadline_ns)};
+    past->reads[past->count++] = (s_read_t){
+        net_requests_copy (requests, at), start, self->machine->ops->applied (self->machine),
+        MIN (past->asked_ns + WAIT_MS * MS, requests->deadline_ns)};
     self->past_due_ns = 0;
     return true;
 }
@@ -255,7 +254,8 @@ void raft_machine_serve_past (raft_machine_host_t *self)
         }
     }
     const int64_t idle_ns = (state == RAFT_REPLAY_FAILED ? FAILED_MS : IDLE_MS) * MS;
-    if (self->ending || (past->count == 0 && (!past->replay || now_ns > past->asked_ns + idle_ns))) {
+    if (self->ending ||
+        (past->count == 0 && (!past->replay || now_ns > past->asked_ns + idle_ns))) {
         raft_machine_end_past (self);
     } else {
         self->past_due_ns = s_due_ns (past, now_ns);

@@ -7,18 +7,19 @@
 #include <stdint.h>
 
 typedef struct {
-    uint64_t age_ms;              // For so long a group keeps its past,
-    _Atomic uint64_t bytes_max;   // and in so much space for all groups. It follows the free space.
-    _Atomic uint64_t bytes;       // The sum over the groups.
-    _Atomic int64_t giving_way_ns; // The disk was full, so the past is being deleted until this time.
+    uint64_t age_ms;            // For so long a group keeps its past,
+    _Atomic uint64_t bytes_max; // and in so much space for all groups. It follows the free space.
+    _Atomic uint64_t bytes;     // The sum over the groups.
+    _Atomic int64_t
+        giving_way_ns; // The disk was full, so the past is being deleted until this time.
 } raft_past_budget_t;
 
 // Only the group's snapshot actor changes it.
 typedef struct {
-    raft_past_budget_t *budget; // Borrowed.
-    _Atomic uint64_t bytes;     // Of the files that are kept only for the past.
-    _Atomic uint64_t index;     // Of the oldest base. 0 stands for the empty state.
-    _Atomic uint64_t wall_ms;   // When that state was current; 0 if it is not known.
+    raft_past_budget_t *budget;  // Borrowed.
+    _Atomic uint64_t bytes;      // Of the files that are kept only for the past.
+    _Atomic uint64_t index;      // Of the oldest base. 0 stands for the empty state.
+    _Atomic uint64_t wall_ms;    // When that state was current; 0 if it is not known.
     _Atomic uint64_t expires_ms; // From then on that base is too old to be needed; 0: never.
 } raft_past_gauge_t;
 

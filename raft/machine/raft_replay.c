@@ -11,7 +11,7 @@ enum {
     FEED_BYTES = 16 * 1024,
     READ_BYTES = 1024 * 1024,
     UNWRITTEN_NS = 5 * 1000 * 1000, // An entry can be applied before this node's disk has it.
-    LOADED_TIMES = 2,               // A state takes at least so many times the size of its snapshot.
+    LOADED_TIMES = 2, // A state takes at least so many times the size of its snapshot.
 };
 
 static void s_ask (raft_replay_t *self, actor_t *actor, actor_message_t *message)
@@ -122,9 +122,10 @@ static int s_compare (raft_replay_t *self)
     const raft_machine_host_t *host = self->host;
     if (self->applied != self->target ||
         self->machine->ops->digest (self->machine) != self->target_digest) {
-        dt_log_warn (host->env, actor_name (host->actor),
-                     "a replay of the past has not led to the state at entry %llu, so it is not used",
-                     (unsigned long long) self->target);
+        dt_log_warn (
+            host->env, actor_name (host->actor),
+            "a replay of the past has not led to the state at entry %llu, so it is not used",
+            (unsigned long long) self->target);
         return DT_ERR_CORRUPT;
     }
     self->state = RAFT_REPLAY_CURRENT;

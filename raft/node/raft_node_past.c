@@ -107,7 +107,8 @@ bool raft_node_past_gives_way (raft_node_t *self)
     const int64_t now_ns = fiber_now_ns ();
     const int64_t until_ns = atomic_load (&budget->giving_way_ns);
     // What has not gone the last time will not go now, so the reserve gets its turn in between.
-    if (atomic_load (&budget->bytes) > 0 && (until_ns == 0 || now_ns > until_ns + 2 * LOOK_MS * MS)) {
+    if (atomic_load (&budget->bytes) > 0 &&
+        (until_ns == 0 || now_ns > until_ns + 2 * LOOK_MS * MS)) {
         atomic_store (&budget->giving_way_ns, now_ns + GIVING_WAY_MS * MS);
         actor_host_call (self->lanes[0].disk, s_wake, self->past);
     }

@@ -134,10 +134,12 @@ static void s_write (uint32_t key, bool removes)
                        DTKV_SUCCESS_OVERWRITE);
     uint64_t late_ms = s_now_ms ();
     if (!removes) {
-        const dtkv_store_t *store = sim_node_store (s_world.lan.nodes[s_leader (s_home)].node, s_home);
+        const dtkv_store_t *store =
+            sim_node_store (s_world.lan.nodes[s_leader (s_home)].node, s_home);
         const char *path = s_path (key);
         early_ms = late_ms =
-            dtkv_tree_find (dtkv_store_tree (store), (const uint8_t *) path, strlen (path))->modify_ms;
+            dtkv_tree_find (dtkv_store_tree (store), (const uint8_t *) path, strlen (path))
+                ->modify_ms;
     }
     s_state_t *state = s_next_state (early_ms, late_ms);
     state->values[key] = removes ? 0 : s_count - 1;
@@ -309,7 +311,8 @@ static uint64_t s_time_in (const s_state_t *state)
         return 0;
     }
     const uint32_t choice = s_below (3);
-    return choice == 0 ? to_ms : state->from_ms + (choice - 1) * s_below (to_ms - state->from_ms + 1);
+    return choice == 0 ? to_ms
+                       : state->from_ms + (choice - 1) * s_below (to_ms - state->from_ms + 1);
 }
 
 enum { MOVES = 1, SETBACKS = 2, STEPS = 60, QUESTIONS = 25 };
@@ -454,7 +457,8 @@ START_TEST (the_past_gives_way_before_a_write_is_refused)
     s_write_much (60);
     for (uint32_t id = 1; id <= FEW_NODES; id++) {
         vfs_sim_disk_t *disk = s_world.lan.nodes[id].disk;
-        vfs_sim_set_faults (disk, &(vfs_sim_faults_t){.capacity_bytes = vfs_sim_used_bytes (disk) + (uint64_t) _i * 200 * KIB});
+        vfs_sim_set_faults (disk, &(vfs_sim_faults_t){.capacity_bytes = vfs_sim_used_bytes (disk) +
+                                                                        (uint64_t) _i * 200 * KIB});
     }
     s_write_much (60);
     s_expect_shortened ();

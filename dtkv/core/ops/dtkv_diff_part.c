@@ -175,7 +175,8 @@ static int s_read_ticket (s_search_t *self)
 
 static s_cut_t s_by_time (s_cut_t cut)
 {
-    return (s_cut_t){CUT_TIME, .time_ms = cut.time_ms, .anchor = cut.anchor, .is_given = cut.is_given};
+    return (s_cut_t){CUT_TIME, .time_ms = cut.time_ms, .anchor = cut.anchor,
+                     .is_given = cut.is_given};
 }
 
 static s_ticket_t s_ticket_to (const s_search_t *self, s_way_t way, uint64_t link)

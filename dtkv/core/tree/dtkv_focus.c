@@ -121,7 +121,8 @@ dtkv_focus_write_t dtkv_focus_find (const dtkv_focus_t *self, uint64_t index)
     const size_t count = self->writes.bytes / sizeof (s_row_t);
     const s_row_t *row =
         count > 0 ? bsearch (&index, self->writes.data, count, sizeof *row, s_compare) : NULL;
-    const uint8_t *text = row && self->texts.data ? self->texts.data + row->text : (const uint8_t *) "";
+    const uint8_t *text =
+        row && self->texts.data ? self->texts.data + row->text : (const uint8_t *) "";
     return row ? (dtkv_focus_write_t){index,
                                       row->wall_ms,
                                       row->writer,

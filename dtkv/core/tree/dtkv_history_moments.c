@@ -124,8 +124,9 @@ static uint64_t s_trusted_ms (const dtkv_moments_t *self, dtkv_dated_t entry)
 
 bool dtkv_moment_follows (dtkv_moment_t moment, uint64_t write_ms)
 {
-    return moment.is_given ? write_ms <= moment.time_ms
-                           : write_ms < moment.time_ms && moment.time_ms - write_ms >= moment.margin_ms;
+    return moment.is_given
+               ? write_ms <= moment.time_ms
+               : write_ms < moment.time_ms && moment.time_ms - write_ms >= moment.margin_ms;
 }
 
 static bool s_precedes (const dtkv_moments_t *self, dtkv_moment_t moment, dtkv_dated_t entry)

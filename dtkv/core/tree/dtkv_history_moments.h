@@ -58,8 +58,10 @@ typedef struct {
     uint64_t time_ms;
     dtkv_anchor_t anchor; // The transactions that were decided up to here are before the moment.
     uint64_t margin_ms; // A write that is nearer than this to the time cannot be placed; 0 means 1.
-    bool is_given;   // A client has named the time. It is after the writes of its millisecond, and has no margin.
-    bool needs_group; // A time before the group's first entry is lost, and does not find an empty tree.
+    bool
+        is_given; // A client has named the time. It is after the writes of its millisecond, and has no margin.
+    bool
+        needs_group; // A time before the group's first entry is lost, and does not find an empty tree.
     bool is_bounded; // The search stops at `since`, so the history need not reach back to the time.
     uint64_t since;
     uint64_t until; // Later entries are ignored; 0: none are.
