@@ -131,7 +131,7 @@ dt_schedule ("^clients_(c|c_guarded|js|js_guarded|js_core|vectors)$" LABEL quick
 dt_schedule ("^clients_(c|js)$" LABEL slow COST 70) # These have the cases with faults.
 dt_schedule ("_guarded$" COST 30)
 dt_schedule ("^clients_js_installed$" LABEL packages)
-dt_schedule ("^clients_(merged_random|moves_asyncio)$" LABEL stress)
+dt_schedule ("^clients_(merged_random|mirrors|moves_(asyncio|js|sync)|partitions)$" LABEL stress)
 dt_schedule ("^clients_sharded_" COST 200)
 dt_schedule ("^clients_zones_" LABEL zones COST 100)
 dt_schedule ("^clients_generated$" LABEL script)
