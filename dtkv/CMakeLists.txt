@@ -9,13 +9,14 @@ foreach (part IN LISTS parts)
     endif ()
 endforeach ()
 
-# The store as a state machine of raft.
+# The store as a state machine of raft. The replay of a backup's log needs only the first part.
+dt_library (dt_dtkv_config SOURCES machine/dtkv_config.c LINK dt_dtkv_core dt_raft_core)
 dt_library (dt_dtkv
-    SOURCES machine/dtkv_config.c machine/dtkv_machine.c machine/rules_board.c machine/session_machine.c machine/session_machine_snapshot.c
+    SOURCES machine/dtkv_machine.c machine/rules_board.c machine/session_machine.c machine/session_machine_snapshot.c
             machine/machine_history.c machine/machine_past.c machine/machine_removals.c machine/machine_warnings.c machine/rules_edition.c machine/rules_transfer.c
             machine/session_machine_disk.c
             machine/watch_feed.c machine/watch_memory.c
-    LINK dt_dtkv_core dt_raft dt_protocol)
+    LINK dt_dtkv_config dt_dtkv_core dt_raft dt_protocol)
 
 # A node, and what applications see of it.
 add_subdirectory (node)

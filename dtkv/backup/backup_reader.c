@@ -444,16 +444,22 @@ static int s_gather (void *context, const void *data, size_t bytes)
     return 0;
 }
 
+int backup_reader_read_catalog (backup_reader_t *self, dt_buffer_t *content)
+{
+    const backup_name_t name = s_name (self, 0);
+    return self->manifest.catalog.bytes > BACKUP_MANIFEST_BYTES_MAX
+               ? s_fail (self, DT_ERR_CORRUPT, name.text, "it is too large")
+               : s_read_named (self, &name, &self->manifest.catalog, s_gather, content);
+}
+
 static int s_check_catalog (backup_reader_t *self)
 {
     const backup_name_t name = s_name (self, 0);
     const bool is_locked = backup_reader_is_locked (self);
     cluster_catalog_t catalog = {0};
     dt_buffer_t content = {0};
-    int rc = self->manifest.catalog.bytes > BACKUP_MANIFEST_BYTES_MAX
-                 ? s_fail (self, DT_ERR_CORRUPT, name.text, "it is too large")
-                 : s_read_named (self, &name, &self->manifest.catalog, is_locked ? NULL : s_gather,
-                                 &content);
+    int rc = is_locked ? s_read_named (self, &name, &self->manifest.catalog, NULL, NULL)
+                       : backup_reader_read_catalog (self, &content);
     // A catalog of a newer format is no obstacle, because a restored cluster makes its own.
     if (rc == 0 && !is_locked &&
         cluster_wire_read (&catalog, content.data, content.bytes) == DT_ERR_MALFORMED) {

@@ -51,6 +51,9 @@ int backup_reader_require_key (const backup_reader_t *self);
 // no file of another backup. All faults are logged.
 int backup_reader_check_layout (backup_reader_t *self);
 
+// Append the content of the catalog's file. The backup must have a manifest, and must not be locked.
+int backup_reader_read_catalog (backup_reader_t *self, dt_buffer_t *content);
+
 // Check the size and checksum of a group's file. `group` is one of the manifest's, here and below.
 int backup_reader_check_file (backup_reader_t *self, const backup_group_t *group);
 

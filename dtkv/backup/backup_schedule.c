@@ -11,6 +11,7 @@
 #include "base/dt_path_posix.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_save.h"
+#include "dtkv/backup/backup_shipper.h"
 #include "dtkv/backup/backup_upload.h"
 
 enum {
@@ -35,6 +36,7 @@ struct backup_schedule {
     backup_store_t store; // Only the thread uses it.
     char *resolved;       // Owned: where the directory was last found.
     int64_t filling_ms;   // The next interval of a cluster that was empty; otherwise 0.
+    backup_shipper_t shipper;
     pthread_t thread;
 
     atomic_bool lacks_directory;
@@ -51,7 +53,7 @@ struct backup_schedule {
 
 static int64_t s_now_ms (const backup_schedule_t *self)
 {
-    return (self->env->now_ns (self->env) + dt_env_suspended_ns (self->env)) / 1000000;
+    return backup_schedule_now_ms (self->env);
 }
 
 // Wait for a signal, but not beyond the deadline. The lock is held.
@@ -77,9 +79,31 @@ static bool s_sleep_until (backup_schedule_t *self, int64_t deadline_ms)
     return !*self->options.is_stopping;
 }
 
-bool backup_schedule_pause (backup_schedule_t *self, uint32_t duration_ms)
+bool backup_schedule_pause (backup_schedule_t *self, uint32_t duration_ms, bool may_ship)
 {
-    return s_sleep_until (self, s_now_ms (self) + duration_ms);
+    const int64_t deadline_ms = s_now_ms (self) + duration_ms;
+    if (may_ship) {
+        backup_shipper_keep_up (&self->shipper);
+    }
+    return s_sleep_until (self, deadline_ms);
+}
+
+// Between backups: ship and upload the log, and sleep. A gap in the log makes a backup due, which ends the
+// wait early. Returns false if the node is stopping.
+static bool s_ship_until (backup_schedule_t *self, int64_t deadline_ms)
+{
+    do {
+        const int64_t round_ms = backup_shipper_tend (&self->shipper, true);
+        if (backup_shipper_wants_base (&self->shipper) && s_now_ms (self) < self->due_ms) {
+            pthread_mutex_lock (&self->lock);
+            self->due_ms = deadline_ms = s_now_ms (self);
+            pthread_mutex_unlock (&self->lock);
+        }
+        if (!s_sleep_until (self, MIN (round_ms, deadline_ms))) {
+            return false;
+        }
+    } while (s_now_ms (self) < deadline_ms);
+    return true;
 }
 
 // How long after the start the first backup is due. If the newest backup is from the distant future,
@@ -134,11 +158,11 @@ static bool s_rest_until (backup_schedule_t *self, int64_t deadline_ms, bool is_
     for (;;) {
         const bool lacked = self->lacks_directory;
         const int64_t look_ms = s_now_ms (self) + (lacked ? DIRECTORY_LOOK_MS : NAP_MAX_MS);
-        if (look_ms >= deadline_ms) {
-            return s_sleep_until (self, deadline_ms);
-        }
-        if (!s_sleep_until (self, look_ms)) {
+        if (!s_ship_until (self, MIN (look_ms, deadline_ms))) {
             return false;
+        }
+        if (look_ms >= deadline_ms || (!is_overdue && s_now_ms (self) >= self->due_ms)) {
+            return true;
         }
         if (s_check_directory (self, false) == 0 && lacked && is_overdue) {
             return true;
@@ -239,14 +263,16 @@ static void s_upload (backup_schedule_t *self, backup_schedule_state_t *state)
     const backup_upload_t upload = {.command = self->options.upload,
                                     .patience_ms =
                                         MIN (MAX (every_ms, UPLOAD_MIN_MS), UPLOAD_MAX_MS),
-                                    .is_stopping = self->options.is_stopping};
+                                    .is_stopping = self->options.is_stopping,
+                                    .meanwhile = backup_shipper_keep_up,
+                                    .context = &self->shipper};
     for (int64_t pause_ms = RETRY_FIRST_MS; *upload.command;
          pause_ms = MIN (2 * pause_ms, RETRY_MAX_MS)) {
         state->lacks_upload = backup_upload (&upload, &self->store) != 0;
         state->failures += state->lacks_upload;
         s_publish (self, state, self->due_ms);
         const int64_t retry_ms = s_now_ms (self) + pause_ms;
-        if (!state->lacks_upload || retry_ms >= self->due_ms || !s_sleep_until (self, retry_ms)) {
+        if (!state->lacks_upload || retry_ms >= self->due_ms || !s_ship_until (self, retry_ms)) {
             return;
         }
     }
@@ -288,8 +314,9 @@ static void s_follow_schedule (backup_schedule_t *self)
     }
     while (!*self->options.is_stopping && s_now_ms (self) < settled_ms &&
            !self->options.has_settled (self->options.context)) {
-        (void) backup_schedule_pause (self, SETTLE_LOOK_MS);
+        (void) backup_schedule_pause (self, SETTLE_LOOK_MS, false);
     }
+    backup_shipper_follow (&self->shipper);
     s_upload (self, &state);
     for (;;) {
         int64_t began_ms = s_await_data (self);
@@ -301,6 +328,7 @@ static void s_follow_schedule (backup_schedule_t *self)
         }
         state.completed++;
         state.duration_ms = (uint64_t) (s_now_ms (self) - began_ms);
+        backup_shipper_follow (&self->shipper);
         state.is_failing = backup_store_prune (&self->store, self->options.keep) != 0;
         state.failures += state.is_failing;
         const int64_t due_ms = began_ms + s_next_interval_ms (self);
@@ -324,6 +352,7 @@ static void *s_run (void *argument)
 
 static void s_free (backup_schedule_t *self)
 {
+    backup_shipper_deinit (&self->shipper);
     backup_store_deinit (&self->store);
     free (self->resolved);
     pthread_cond_destroy (&self->changed);
@@ -339,6 +368,7 @@ int backup_schedule_start (backup_schedule_t **self_p, const backup_schedule_opt
     self->due_ms = s_now_ms (self);
     backup_store_init (&self->store, options->directory, options->node_id, options->directory_id,
                        self->env);
+    backup_shipper_init (&self->shipper, &self->options, &self->store);
     pthread_condattr_t attributes;
     pthread_condattr_init (&attributes);
     pthread_condattr_setclock (&attributes, CLOCK_MONOTONIC);
@@ -362,7 +392,10 @@ backup_schedule_state_t backup_schedule_state (backup_schedule_t *self)
     const int64_t overdue_ms = s_now_ms (self) - self->due_ms;
     pthread_mutex_unlock (&self->lock);
     state.overdue_ms = overdue_ms > 0 ? (uint64_t) overdue_ms : 0;
-    state.is_failing |= state.lacks_upload;
+    state.log_reach_ms = self->shipper.reach_ms;
+    state.is_log_behind = backup_shipper_is_behind (&self->shipper);
+    state.lacks_upload |= self->shipper.lacks_upload;
+    state.is_failing |= state.lacks_upload || state.is_log_behind;
     state.is_broken = self->lacks_directory || self->has_failed;
     return state;
 }

@@ -77,6 +77,11 @@ typedef struct {
     int (*ask_blocks) (void *context, backup_replica_t replica, const dt_buffer_t *request,
                        dt_buffer_t *body, backup_why_t *why);
 
+    // Send log_read as a linearizable read, and append the body of the reply to `body`. DT_ERR_GAP: the
+    // replica no longer has that entry. Only backup_ship.h needs this.
+    int (*ask_log) (void *context, backup_replica_t replica, uint64_t index, uint64_t offset,
+                    dt_buffer_t *body, backup_why_t *why);
+
     // Have all nodes that answer hold back the switches of moves, or stop doing so. May be NULL.
     void (*hold_moves) (void *context, bool holds);
 

@@ -18,6 +18,7 @@
 #include "base/dt_path_posix.h"
 #include "base/dt_quantity.h"
 #include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_log.h"
 #include "dtkv/backup/backup_replace.h"
 #include "storage/vfs/unlink_posix.h"
 
@@ -59,18 +60,40 @@ static void s_write_name (const backup_store_t *self, uint64_t started_ms, uint6
                      time + 5, time + 8, time + 14, time + 17, self->owner, sequence);
 }
 
-// Returns the suffix, which may be empty, or NULL if the name is not one of this owner.
+// Returns the suffix, which may be empty, or NULL if the name has another form.
+static const char *s_split_name (const char *file, backup_store_name_t *name)
+{
+    if (strlen (file) <= TIME_BYTES || strncmp (file + TIME_BYTES - 1, "Z-node", 6) != 0) {
+        return NULL;
+    }
+    const char *owner = file + TIME_BYTES + 1, *rest = strchr (owner, '-');
+    rest = rest ? strchr (rest + 1, '-') : NULL;
+    if (!rest || (size_t) (rest - owner) >= sizeof name->owner) {
+        return NULL;
+    }
+    (void) snprintf (name->owner, sizeof name->owner, "%.*s", (int) (rest - owner), owner);
+    rest++;
+    return dt_quantity_digits (&rest, INT64_MAX, &name->sequence) == 0 ? rest : NULL;
+}
+
+bool backup_store_parse_name (const char *file, backup_store_name_t *name)
+{
+    backup_store_name_t found;
+    const char *suffix = s_split_name (file, &found);
+    const bool is_complete = suffix && (!*suffix || strcmp (suffix, KEPT) == 0);
+    *name = is_complete ? found : *name;
+    return is_complete;
+}
+
+// As s_split_name, but only for the names of this owner.
 static const char *s_read_name (const backup_store_t *self, const char *file, s_entry_t *entry)
 {
-    const size_t bytes = strlen (file), owner_bytes = strlen (self->owner);
-    if (bytes >= sizeof entry->name || bytes < TIME_BYTES + owner_bytes + 3) {
+    backup_store_name_t name;
+    const char *rest = s_split_name (file, &name);
+    if (!rest || strlen (file) >= sizeof entry->name || strcmp (name.owner, self->owner) != 0) {
         return NULL;
     }
-    const char *owner = file + TIME_BYTES + 1, *rest = owner + owner_bytes + 1;
-    if (owner[-1] != '-' || memcmp (owner, self->owner, owner_bytes) != 0 || rest[-1] != '-' ||
-        dt_quantity_digits (&rest, INT64_MAX, &entry->sequence) != 0) {
-        return NULL;
-    }
+    entry->sequence = name.sequence;
     (void) snprintf (entry->name, sizeof entry->name, "%.*s", (int) (rest - file), file);
     return rest;
 }
@@ -136,6 +159,7 @@ static int s_purge (const backup_store_t *self, const char *path)
 static int s_finish_removal (const backup_store_t *self, const s_entry_t *entry)
 {
     const s_path_t path = s_path (self, entry->name, REMOVING);
+    backup_log_remove (s_path (self, entry->name, "").text);
     int rc = s_purge (self, path.text);
     return rc == 0 && s_is_directory (path.text)
                ? s_rename (self, path.text, s_path (self, entry->name, "").text)

@@ -6,7 +6,8 @@
 // number orders the backups, because the clock may jump.
 //
 // A subdirectory counts only if its name has this form, its manifest gives the same time, and it has
-// exactly the files that the manifest lists, in their full sizes. Nothing else is ever removed.
+// exactly the files that the manifest lists, in their full sizes. Nothing else is ever removed, except
+// for the log that was shipped after it (backup_log.h).
 // A backup that is damaged or has vanished is logged once, by the next call that lists the directory.
 //
 //     .unfinished-OWNER  --complete-->  NAME  --too old-->  NAME.removing
@@ -43,6 +44,15 @@ typedef struct {
     uint32_t count;       // The backups that retention will remove in time.
     uint32_t count_kept;  // Those that it will not.
 } backup_store_t;
+
+// What the name of any owner's backup says.
+typedef struct {
+    char owner[32];
+    uint64_t sequence;
+} backup_store_name_t;
+
+// False, and *name is not set, unless this is the name of a complete backup.
+bool backup_store_parse_name (const char *file, backup_store_name_t *name);
 
 // Check that backups could be written at a path. This changes no file, and logs nothing.
 // DT_ERR_USAGE: the path is inside the node's data directory. DT_ERR_IO: it cannot be used now.

@@ -10,6 +10,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_log.h"
 
 enum { BLOCK_BYTES = BACKUP_TAR_BLOCK_BYTES, PIECE_BYTES = 256 * 1024 };
 
@@ -140,6 +141,24 @@ int backup_tar_write (const char *directory, const dt_env_t *env, backup_bytes_f
     int rc = backup_dir_open (&self->dir, directory, env);
     rc = rc ? rc : backup_dir_list (&self->dir, s_write_data, self);
     rc = rc ? rc : s_write_file (self, BACKUP_MANIFEST_NAME);
+    rc = rc ? rc : take (context, s_zeros, sizeof s_zeros);
+    backup_dir_close (&self->dir);
+    free (self);
+    return rc;
+}
+
+int backup_tar_write_log (const char *directory, uint64_t first, uint64_t last, const dt_env_t *env,
+                          backup_bytes_fn *take, void *context)
+{
+    s_writer_t *self = dt_malloc (sizeof *self);
+    self->take = take;
+    self->context = context;
+    int rc = backup_dir_open (&self->dir, directory, env);
+    for (uint64_t number = first; rc == 0 && number <= last; number++) {
+        char file[BACKUP_NAME_BYTES];
+        (void) snprintf (file, sizeof file, BACKUP_LOG_PIECE_NAME, number);
+        rc = s_write_file (self, file);
+    }
     rc = rc ? rc : take (context, s_zeros, sizeof s_zeros);
     backup_dir_close (&self->dir);
     free (self);

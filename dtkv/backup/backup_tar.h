@@ -18,6 +18,10 @@ bool backup_tar_is_start (const uint8_t *data, size_t bytes);
 int backup_tar_write (const char *directory, const dt_env_t *env, backup_bytes_fn *take,
                       void *context);
 
+// The same for some pieces in the directory of a log (backup_log.h). No reader here takes that stream.
+int backup_tar_write_log (const char *directory, uint64_t first, uint64_t last, const dt_env_t *env,
+                          backup_bytes_fn *take, void *context);
+
 // The callbacks return 0 or a DT_ERR_* code, and report their own failures.
 typedef struct {
     void *context;

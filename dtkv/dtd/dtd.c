@@ -33,7 +33,6 @@
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_memory.h"
 #include "dtkv/node/node_permit.h"
-#include "dtkv/node/restore/node_restore.h"
 #include "transport/protocol/protocol.h"
 
 enum { EXIT_USAGE = 2, EXIT_CORRUPT = 9, EXIT_IN_USE = 10 };
@@ -315,8 +314,8 @@ static int s_restore (dtd_t *self)
     int groups = node_setting_find ("groups", strlen ("groups"));
     self->config.node.restores_named_only = self->config.texts.sources[groups] == NODE_SOURCE_FLAG;
     self->config.node.restore_key_file = self->config.decrypt_with;
-    return node_restore (&self->config.node, self->config.restore, self->config.salvage,
-                         &self->env);
+    return dtd_backup_restore (&self->config.node, self->config.restore, self->config.salvage,
+                               &self->env);
 }
 
 static bool s_passes (int rc, const node_complaint_t *why)

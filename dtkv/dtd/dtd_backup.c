@@ -1,13 +1,19 @@
 #include "dtkv/dtd/dtd_backup.h"
 
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
 
+#include "base/dt_env_muted.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_moment_posix.h"
 #include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_series.h"
 #include "dtkv/backup/backup_store.h"
+#include "dtkv/backup/backup_until.h"
 #include "dtkv/dtd/dtd_backup_source.h"
+#include "dtkv/node/restore/node_restore.h"
 #include "transport/security/curve_key_read.h"
 
 struct dtd_backup {
@@ -16,6 +22,8 @@ struct dtd_backup {
     dtd_backup_recipients_t recipients; // As checked at the start.
     dtd_backup_port_t port;             // For the source of each backup.
     dtd_backup_source_t source;         // Of the backup that is in progress.
+    dt_env_t muted;                     // A round of shipping must not repeat warnings.
+    dtd_backup_source_t round;          // The source of the round that is in progress.
     backup_schedule_t *schedule;
 
     atomic_bool is_stopping;
@@ -72,9 +80,11 @@ int dtd_backup_config_check_directory (const node_config_t *config, node_complai
 
 // --- the node ------------------------------------------------------------------------------------
 
+// Clients must not wait for a round of shipping while a backup holds their transactions back.
 static bool s_pause (void *context, uint32_t duration_ms)
 {
-    return backup_schedule_pause (((dtd_backup_t *) context)->schedule, duration_ms);
+    const dtd_backup_t *self = context;
+    return backup_schedule_pause (self->schedule, duration_ms, self->source.save.held_ms == 0);
 }
 
 static int s_ask (void *context, raft_calls_question_t *question, raft_call_reply_t *reply)
@@ -122,13 +132,30 @@ static const backup_source_t *s_begin (void *context)
 static void s_end (void *context, bool is_complete)
 {
     dtd_backup_t *self = context;
-    s_hold_links (self, false);
+    s_hold_links (self, self->config->backup_log_every_ms > 0);
     backup_why_t why;
     if (is_complete && save_source_record (&self->source.save, &why) != 0 && !self->is_stopping) {
         dt_log_warn (self->env, BACKUP_LOG_PART,
                      "the backup is complete, but the catalog could not record it: %s", why.text);
     }
     dtd_backup_source_deinit (&self->source);
+}
+
+// The next round comes soon, so the links stay.
+static const backup_source_t *s_begin_round (void *context)
+{
+    dtd_backup_t *self = context;
+    dtd_backup_port_t port = self->port;
+    dt_env_muted_init (&self->muted, self->env);
+    port.env = &self->muted;
+    dtd_backup_source_init (&self->round, &port);
+    s_hold_links (self, true);
+    return &self->round.save.source;
+}
+
+static void s_end_round (void *context)
+{
+    dtd_backup_source_deinit (&((dtd_backup_t *) context)->round);
 }
 
 // --- the schedule --------------------------------------------------------------------------------
@@ -148,6 +175,7 @@ int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
     const backup_schedule_options_t options = {
         .directory = config->backup_dir,
         .every_ms = config->backup_every_ms,
+        .log_every_ms = config->backup_log_every_ms,
         .upload = config->backup_upload,
         .keep = config->backup_keep,
         .recipients = self->recipients.keys,
@@ -157,10 +185,13 @@ int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
         .data_dir = config->data_dir,
         .node_id = config->node_id,
         .directory_id = identity->id,
+        .sessions_max = (uint32_t) config->sessions_max,
         .context = self,
         .has_settled = s_has_settled,
         .begin = s_begin,
         .end = s_end,
+        .begin_round = s_begin_round,
+        .end_round = s_end_round,
     };
     const int rc = backup_schedule_start (&self->schedule, &options);
     if (rc != 0) {
@@ -190,4 +221,36 @@ int dtd_backup_stop (dtd_backup_t **self_p)
     pthread_mutex_destroy (&self->node_lock);
     free (self);
     return 0;
+}
+
+// --- restoring -----------------------------------------------------------------------------------
+
+int dtd_backup_restore (const node_config_t *config, const char *backup, bool salvage,
+                        const dt_env_t *env)
+{
+    if (config->restore_until_ms == 0 && !backup_series_is (backup)) {
+        return node_restore (config, backup, salvage, env);
+    }
+    const backup_reader_options_t options = {
+        .directory = backup, .key_file = config->restore_key_file, .env = env};
+    backup_until_t until;
+    int rc = backup_until_open (&until, &options, config->restore_until_ms);
+    if (rc == 0 && until.left_out != 0 && !config->restores_named_only) {
+        dt_log_error (env, "restore",
+                      "group %" PRIu32 " runs an application's state machine; restore %s with that "
+                      "application, or list only the other groups in --groups",
+                      until.left_out, until.base);
+        rc = DT_ERR_INVALID;
+    }
+    if (rc == 0) {
+        char time[DT_MOMENT_TEXT_BYTES];
+        dt_moment_write (until.time_ms, time);
+        dt_log_info (env, "restore",
+                     "restoring the moment %s, from %s and its log. Other nodes need the same: "
+                     "--until %s",
+                     time, until.base, time);
+        rc = node_restore (config, backup_until_path (&until), salvage, env);
+    }
+    backup_until_close (&until);
+    return rc;
 }

@@ -1,4 +1,5 @@
-// dtd_backup - runs the schedule of backups for a node, with the node's settings and node calls.
+// dtd_backup - runs the schedule of backups for a node, with the node's settings and node calls,
+// and restores what a schedule has written.
 
 #ifndef DTD_BACKUP_H
 #define DTD_BACKUP_H
@@ -31,5 +32,9 @@ backup_schedule_state_t dtd_backup_state (const dtd_backup_t *self);
 // not used afterwards. DT_ERR_TIMEOUT: the thread is stuck in the file system and still has the
 // config and the env, so the process must end without freeing them.
 int dtd_backup_stop (dtd_backup_t **self_p);
+
+// As node_restore, but `backup` may also be a backup-dir, and config->restore_until_ms counts.
+int dtd_backup_restore (const node_config_t *config, const char *backup, bool salvage,
+                        const dt_env_t *env);
 
 #endif // DTD_BACKUP_H

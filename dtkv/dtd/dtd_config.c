@@ -5,7 +5,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/dt_env_posix.h"
 #include "base/dt_error.h"
+#include "base/dt_moment_posix.h"
 #include "base/dt_memory.h"
 #include "base/dt_settings_posix.h"
 #include "dtkv/dtd/dtd_environment.h"
@@ -122,10 +124,26 @@ static int s_read_file_below (dtd_config_t *self, node_complaint_t *why)
     return rc;
 }
 
+static int s_read_until (dtd_config_t *self, const char *text, node_complaint_t *why)
+{
+    if (!self->restore) {
+        return node_complain (why, "--until requires --restore DIR, where DIR is a backup-dir");
+    }
+    dt_env_t env;
+    dt_moment_t moment;
+    dt_env_posix_init (&env, -1, DT_LOG_ERROR);
+    if (!dt_moment_parse (text, (uint64_t) env.wall_ms (&env), false, &moment)) {
+        return node_complain (why, "--until %.60s: %s", text, moment.text);
+    }
+    self->node.restore_until_ms = moment.time_ms;
+    return 0;
+}
+
 int dtd_config_read (dtd_config_t *self, int argc, char **argv, node_complaint_t *why)
 {
     *self = (dtd_config_t){0};
     node_texts_t *texts = &self->texts;
+    const char *until = NULL;
     const dt_settings_flag_t flags[] = {
         {"--check-config", .on = &self->check_config},
         {"--print-config", .on = &self->print_config},
@@ -139,6 +157,7 @@ int dtd_config_read (dtd_config_t *self, int argc, char **argv, node_complaint_t
         {"config", .value = &self->config_file},
         {"restore", .value = &self->restore},
         {"decrypt-with", .value = &self->decrypt_with},
+        {"until", .value = &until},
         {0},
     };
     dt_settings_read_switches (flags, argc, argv);
@@ -167,7 +186,7 @@ int dtd_config_read (dtd_config_t *self, int argc, char **argv, node_complaint_t
     if (rc == 0) {
         rc = node_config_load (&self->node, texts, why);
     }
-    return rc;
+    return rc || !until ? rc : s_read_until (self, until, why);
 }
 
 int dtd_config_load (dtd_config_t *self, int argc, char **argv)

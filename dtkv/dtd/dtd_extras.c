@@ -42,6 +42,12 @@ static bool s_tend_upload (dtd_extras_t *self, bool is_retry)
     return !self->backup || !dtd_backup_state (self->backup).lacks_upload;
 }
 
+static bool s_tend_shipping (dtd_extras_t *self, bool is_retry)
+{
+    (void) is_retry;
+    return !self->backup || !dtd_backup_state (self->backup).is_log_behind;
+}
+
 static bool s_tend_metrics (dtd_extras_t *self, bool is_retry)
 {
     const node_config_t *config = self->config;
@@ -100,8 +106,13 @@ static const struct {
     const char *setting;
     s_tend_fn *tend;
 } s_extras[] = {
-    {"log-file", s_tend_log},      {"backup-dir", s_tend_backup}, {"metrics", s_tend_metrics},
-    {"console", s_tend_console},   {"zmq-api", s_tend_zmq_api},   {"backup-upload", s_tend_upload},
+    {"log-file", s_tend_log},
+    {"backup-dir", s_tend_backup},
+    {"metrics", s_tend_metrics},
+    {"console", s_tend_console},
+    {"zmq-api", s_tend_zmq_api},
+    {"backup-upload", s_tend_upload},
+    {"backup-log-every", s_tend_shipping},
     {"pid-file", s_tend_pid_file},
 };
 
@@ -116,7 +127,11 @@ void dtd_extras_watch (dtd_extras_t *self)
         }
         self->alarms ^= 1U << i;
         node_set_setting_alarm (self->node, i, is_raised ? setting : NULL);
-        if (is_raised) {
+        if (is_raised && s_extras[i].tend == s_tend_shipping) {
+            dt_log_error (self->env, "dtd",
+                          "alarm: the log in backup-dir is behind (setting backup-log-every), so a "
+                          "restore would lack recent writes. The node keeps trying");
+        } else if (is_raised) {
             dt_log_error (self->env, "dtd",
                           "alarm: the setting %s %s, for the reason above. The node serves "
                           "anyway, and keeps trying",

@@ -62,7 +62,8 @@ static const char s_ending[] =
     "\nother uses:\n"
     "  dtd --check-config | --print-config | --help | --version\n"
     "  dtd --create [--config FILE] [--SETTING VALUE]...\n"
-    "  dtd --restore BACKUP [--salvage] [--decrypt-with FILE] [--config FILE] [--SETTING VALUE]...\n\n"
+    "  dtd --restore BACKUP [--until TIME] [--salvage] [--decrypt-with FILE] [--config FILE]\n"
+    "      [--SETTING VALUE]...\n\n"
     "--create prepares data-dir, which must be empty, for a new cluster and exits. Run it once on\n"
     "each initial member, as the user of the node. Without it, a node that has other members and\n"
     "no data never creates a cluster. Do not put it into a script that starts the node. A new\n"
@@ -74,7 +75,9 @@ static const char s_ending[] =
     "directory may be damaged: the data before the damage is restored. Without --salvage,\n"
     "a doubtful backup is restored too, but the exit code is 1. A directory from\n"
     "`dtctl backup save` is checked against its manifest first. If it is encrypted, give the\n"
-    "key file with --decrypt-with. See docs/operate/BACKUP.md.\n"
+    "key file with --decrypt-with. If BACKUP is a node's backup-dir, its latest moment is\n"
+    "restored, or the one that --until names: 14:02, '20m ago' or 2027-01-06T14:02:30Z.\n"
+    "See docs/operate/BACKUP.md.\n"
     "\nexit codes: 0 clean shutdown, 1 failure, 2 wrong usage or configuration,\n"
     "9 corrupt data, 10 data directory or address in use\n";
 // clang-format on

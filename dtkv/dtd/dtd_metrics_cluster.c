@@ -43,6 +43,7 @@ static void s_add_schedule (metrics_text_t *text, const backup_schedule_state_t 
     s_add_seconds (text, "scheduled_backup_timestamp_seconds", state->newest_ms);
     s_add_seconds (text, "scheduled_backup_duration_seconds", state->duration_ms);
     s_add_seconds (text, "scheduled_backup_overdue_seconds", state->overdue_ms);
+    s_add_seconds (text, "scheduled_backup_log_timestamp_seconds", state->log_reach_ms);
     metrics_add (text, "scheduled_backup_failing", state->is_failing);
     metrics_add (text, "scheduled_backup_failures_total", (double) state->failures);
     metrics_add (text, "scheduled_backups_total", (double) state->completed);

@@ -24,9 +24,9 @@ static const struct {
      "ahead in a group with timers for a time of day; 0 after ten minutes."},
     {"rules_stale", "1 if this node's access rules may be outdated because no other node has "
                     "answered its requests for them."},
-    {"setting_alarms",
-     "Settings that the node serves without, because it cannot use them: "
-     "backup-dir, backup-upload, console, log-file, metrics, pid-file or zmq-api."},
+    {"setting_alarms", "Settings that the node serves without, because it cannot use them: "
+                       "backup-dir, backup-log-every, backup-upload, console, log-file, metrics, "
+                       "pid-file or zmq-api."},
     {"audit_failing",
      "1 if the audit file cannot be written and its lines are buffered in memory."},
     {"audit_lines_lost_total", "Audit lines missing from this node's audit file."},
@@ -67,7 +67,11 @@ static const struct {
     {"scheduled_backup_duration_seconds",
      "Duration of the last backup that this process completed."},
     {"scheduled_backup_overdue_seconds", "For how long a backup has been due and not completed."},
-    {"scheduled_backup_failing", "1 if the last backup, or the removal of old ones, has failed."},
+    {"scheduled_backup_log_timestamp_seconds",
+     "Time up to which this process has shipped the log to backup-dir; 0 if it has not."},
+    {"scheduled_backup_failing", "1 if the last backup, an upload or the removal of old backups "
+                                 "has failed, or the shipped log is "
+                                 "behind."},
     {"scheduled_backup_failures_total", "Failed attempts to take or remove a backup."},
     {"scheduled_backups_total", "Backups that this process has completed."},
     {"scheduled_backups_stored", "Complete backups of this node in backup-dir."},

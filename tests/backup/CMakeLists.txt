@@ -18,3 +18,14 @@ endforeach ()
 dt_fuzz (fuzz_backup_manifest SOURCES fuzz_backup_manifest.c LINK dt_backup)
 dt_fuzz (fuzz_backup_scan SOURCES fuzz_backup_scan.c LINK dt_backup)
 dt_fuzz (fuzz_backup_tar SOURCES fuzz_backup_tar.c LINK dt_backup)
+dt_fuzz (fuzz_backup_piece SOURCES fuzz_backup_piece.c LINK dt_backup)
+dt_test (test_backup_moment
+    SOURCES test_backup_moment.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/backup/backup_moment.c
+    LINK dt_backup dt_cross_world)
+target_compile_definitions (test_backup_moment PRIVATE DT_PLANTED_BUGS)
+# The test stamps and records every entry that the groups apply.
+target_link_options (test_backup_moment PRIVATE LINKER:--wrap=dtkv_store_apply,--wrap=fsync)
+foreach (bug moment-splits-transaction moment-splits-move)
+    add_test (NAME backup_planted_${bug} COMMAND test_backup_moment)
+    set_tests_properties (backup_planted_${bug} PROPERTIES ENVIRONMENT DT_PLANTED=${bug})
+endforeach ()

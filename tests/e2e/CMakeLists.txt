@@ -4,7 +4,7 @@ foreach (name access alarms audit backup cluster completion console debian debug
               handshakes key_changes topics_http queues_http publishing_http
               apply types founders backup_cluster backup_replace
               dtctl_programs front_ends removals
-              backup_distance backup_schedule overview
+              backup_distance backup_log backup_log_cluster backup_schedule overview
               any_name take_over presets deps
               advice first_use indexes group_guards
               dtctl_careful dtctl_limits dtctl_publishing dtctl_queues dtctl_topics dtctl_typed dtctl_nodes)
@@ -289,6 +289,7 @@ add_test (NAME e2e_backup_stream COMMAND ${stream} --except test_rclone_takes_ba
 add_test (NAME e2e_backup_s3 COMMAND ${stream} test_rclone_takes_backups_to_s3_and_back)
 set_tests_properties (e2e_backup_stream e2e_backup_s3 PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 dt_schedule ("^e2e_backup_s3$" LABEL peers)
+dt_schedule ("^e2e_backup_log_cluster$" LABEL stress)
 dt_schedule ("^e2e_backup_distance$" LABEL zones)
 
 # The default suite tries each feature once, through the files that take a few seconds.

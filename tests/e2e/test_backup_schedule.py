@@ -56,10 +56,13 @@ def test_retention_removes_only_complete_backups_of_its_own(workspace: Workspace
     _await(node, "scheduled_backups_total")
     (first,) = scheduled_backups(folder)
     _verify(workspace, first)
-    ran = lib.run([workspace.program("dtctl"), "backup", "verify", str(folder)], code=1)
-    check(f"such as {first}" in ran.err, ran.err)
+    _verify(workspace, folder)
+    other = Path(workspace.directory("other"))
+    shutil.copytree(first, other / "monday")
+    ran = lib.run([workspace.program("dtctl"), "backup", "verify", str(other)], code=1)
+    check(f"such as {other / 'monday'}" in ran.err, ran.err)
     restore = [workspace.program("dtd"), "--data-dir", str(Path(workspace.path, "new"))]
-    for source, said in ((folder, "contains backups"), (workspace.directory("e"), "no backup in")):
+    for source, said in ((other, "contains backups"), (workspace.directory("e"), "no backup in")):
         check(said in lib.run([*restore, "--restore", str(source)], code=1).err, said)
     taken = metrics(node)["cluster_backup_timestamp_seconds"]
     check(abs(time.time() - taken) < 300, f"the time of the backup, {taken}")

@@ -11,8 +11,10 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_moment_posix.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_save.h"
+#include "dtkv/backup/backup_series.h"
 #include "dtkv/backup/backup_spool.h"
 #include "dtkv/backup/backup_tar.h"
 #include "dtkv/cli/dtctl_command.h"
@@ -312,19 +314,86 @@ static int s_verify_directory (dtctl_t *self, const char *action, const char *di
     return rc;
 }
 
-int dtctl_backup_verify (dtctl_t *self, const char *action, const char *name, bool is_file)
+// The log that was shipped after a backup, if there is one.
+static int s_verify_log (dtctl_t *self, const char *name, const backup_reader_t *reader,
+                         const dt_env_t *env)
+{
+    const bool is_locked = backup_reader_is_locked (reader);
+    backup_log_t log;
+    backup_log_open (&log, name, backup_reader_manifest (reader));
+    int rc = is_locked || log.count == 0
+                 ? 0
+                 : backup_log_unlock (&log, dtctl_args_value (&self->args, "decrypt-with"), env);
+    rc = rc ? rc : backup_log_verify (&log, !is_locked, env, dtctl_interrupted);
+    backup_log_close (&log);
+    return dtctl_backup_exit_of (rc);
+}
+
+static int s_verify_one (dtctl_t *self, const char *name, bool is_file, const dt_env_t *env)
 {
     backup_reader_t *reader = NULL;
-    dt_env_t env;
-    dtctl_catch_signals ();
-    dtctl_backup_env (&env, action);
-    int rc = dtctl_backup_open (self, name, is_file, &env, &reader);
+    int rc = dtctl_backup_open (self, name, is_file, env, &reader);
     if (rc == 0) {
         rc = is_file ? s_verify_file (self, reader)
-                     : s_verify_directory (self, action, name, reader);
+                     : s_verify_directory (self, env->context, name, reader);
+        const int log = rc != DTCTL_EXIT_SIGNAL && backup_reader_has_manifest (reader)
+                            ? s_verify_log (self, name, reader, env)
+                            : 0;
+        rc = log ? log : rc;
     }
     backup_reader_close (&reader);
     return rc;
+}
+
+static void s_show_spans (dtctl_output_t *out, const backup_series_t *series)
+{
+    dt_buffer_t spans = {0};
+    backup_series_list_spans (series, &spans);
+    const backup_span_t *list = (const backup_span_t *) (const void *) spans.data;
+    char from[DT_MOMENT_TEXT_BYTES], to[DT_MOMENT_TEXT_BYTES];
+    for (size_t i = 0; i < spans.bytes / sizeof *list; i++) {
+        dt_moment_write (list[i].from_ms, from);
+        if (i > 0) {
+            dtctl_output_simple (out, "gap: no moment between %s and %s can be restored\n", to,
+                                 from);
+        }
+        dt_moment_write (list[i].to_ms, to);
+        dtctl_output_simple (out, "can restore: %s to %s\n", from, to);
+        dtctl_output_begin (out);
+        dtctl_output_time (out, "earliest", list[i].from_ms);
+        dtctl_output_time (out, "latest", list[i].to_ms);
+        dtctl_output_end (out);
+    }
+    dt_buffer_deinit (&spans);
+}
+
+// Check every backup, also after a failure. Damage is the worst.
+static int s_verify_series (dtctl_t *self, const char *directory, const dt_env_t *env)
+{
+    backup_series_t series;
+    backup_series_open (&series, directory, env);
+    int rc = 0;
+    for (size_t i = 0; rc != DTCTL_EXIT_SIGNAL && i < series.count; i++) {
+        dtctl_output_simple (self->out, "%s:\n", series.items[i].path);
+        // Retention may have removed it by now.
+        const bool is_there = access (series.items[i].path, F_OK) == 0;
+        const int result = is_there ? s_verify_one (self, series.items[i].path, false, env) : 0;
+        rc = !rc || result == DTCTL_EXIT_CORRUPT || result == DTCTL_EXIT_SIGNAL ? result : rc;
+    }
+    if (rc == 0) {
+        s_show_spans (self->out, &series);
+    }
+    backup_series_close (&series);
+    return rc;
+}
+
+int dtctl_backup_verify (dtctl_t *self, const char *action, const char *name, bool is_file)
+{
+    dt_env_t env;
+    dtctl_catch_signals ();
+    dtctl_backup_env (&env, action);
+    return !is_file && backup_series_is (name) ? s_verify_series (self, name, &env)
+                                               : s_verify_one (self, name, is_file, &env);
 }
 
 // --- the command ---------------------------------------------------------------------------------
@@ -333,10 +402,10 @@ static int s_check_flags (dtctl_t *self, const char *verb)
 {
     static const struct {
         const char *flag, *verbs;
-    } flags[] = {{"encrypt-to", "save"},  {"decrypt-with", "verify and restore"},
-                 {"to", "restore"},       {"dry-run", "restore"},
-                 {"keep-new", "restore"}, {"yes", "restore"},
-                 {"keys-only", "restore"}};
+    } flags[] = {{"encrypt-to", "save"},   {"decrypt-with", "verify and restore"},
+                 {"to", "restore"},        {"dry-run", "restore"},
+                 {"keep-new", "restore"},  {"yes", "restore"},
+                 {"keys-only", "restore"}, {"until", "restore"}};
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
         if (dtctl_args_has (&self->args, flags[i].flag) && !strstr (flags[i].verbs, verb)) {
             return dtctl_usage (self, "--%s applies only to backup %s", flags[i].flag,
@@ -362,7 +431,8 @@ static int dtctl_backup (dtctl_t *self)
         return rc;
     }
     return saves      ? s_save_to (self, directory)
-           : restores ? dtctl_backup_restore (self, "backup restore", directory, false, path)
+           : restores ? dtctl_backup_restore (self, "backup restore", directory, false, path,
+                                              dtctl_args_value (&self->args, "until"))
                       : dtctl_backup_verify (self, "backup verify", directory, false);
 }
 
@@ -373,6 +443,7 @@ static const dtctl_flag_t s_backup_flags[] = {
     {"decrypt-with", 0, "FILE", "verify, restore: the key file that opens an encrypted backup",
      false},
     {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
+    {"until", 0, "TIME", "restore: the moment to bring back from a node's backup-dir", false},
     {"dry-run", 'n', NULL, "restore: only show what would change", false},
     {"keep-new", 0, NULL, "restore: keep keys that are not in the backup, and existing topics",
      false},
@@ -395,6 +466,10 @@ const dtctl_command_t dtctl_command_backup = {
     "wholly or not at all. But the groups are not saved at one instant. If a group cannot be saved, the\n"
     "command names it and fails, and an earlier backup in DIR stays as it was.\n"
     "\n"
+    "DIR may also be a node's backup-dir, which has the log between its backups too. `verify` then\n"
+    "checks all of it, and shows which moments can be restored. `restore` brings back the latest\n"
+    "moment, or the one that --until names: " DT_MOMENT_FORMS ".\n"
+    "\n"
     "--encrypt-to takes a public key or a key file, such as one from `dtctl key new`, and can be\n"
     "repeated. Without the secret key, `verify` checks only completeness and checksums.\n"
     "\n"
@@ -411,6 +486,7 @@ const dtctl_command_t dtctl_command_backup = {
     "  dtctl backup save monday --encrypt-to backup.key\n"
     "  dtctl backup save - > monday.tar\n"
     "  dtctl backup verify monday --decrypt-with backup.key\n"
-    "  dtctl backup restore monday app.db --dry-run\n",
+    "  dtctl backup restore monday app.db --dry-run\n"
+    "  dtctl backup restore /mnt/backups/dongting app.db --until 14:02\n",
     s_backup_flags, 2, 3, dtctl_backup};
 // clang-format on

@@ -2,6 +2,9 @@
 
 #include <inttypes.h>
 
+#include "base/dt_moment_posix.h"
+#include "dtkv/backup/backup_series.h"
+#include "dtkv/backup/backup_until.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
@@ -336,8 +339,31 @@ static int s_run (s_command_t *self, const char *name)
     return rc == 0 && (is_doubtful || restore->is_incomplete) ? DTCTL_EXIT_ERROR : rc;
 }
 
+// Make a backup of the moment that is asked for.
+static int s_open_moment (dtctl_t *ctl, const char *name, const char *text, const dt_env_t *env,
+                          backup_until_t *until)
+{
+    dt_moment_t moment = {0};
+    if (text && !dt_moment_parse (text, (uint64_t) env->wall_ms (env), false, &moment)) {
+        return dtctl_usage (ctl, "--until %.60s: %s", text, moment.text);
+    }
+    const backup_reader_options_t options = {
+        .directory = name,
+        .key_file = dtctl_args_value (&ctl->args, "decrypt-with"),
+        .env = env,
+        .is_interrupted = dtctl_interrupted,
+    };
+    const int rc = backup_until_open (until, &options, moment.time_ms);
+    if (rc == 0) {
+        dt_moment_write (until->time_ms, moment.text);
+        dtctl_complain ("note: restoring the moment %s, from %s and its log", moment.text,
+                        until->base);
+    }
+    return rc;
+}
+
 int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *name, bool is_file,
-                          const char *path)
+                          const char *path, const char *until)
 {
     const char *to = dtctl_args_value (&ctl->args, "to");
     const char *from = path ? path : ".";
@@ -362,10 +388,16 @@ int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *name, bo
     rc = rc ? rc : dtctl_take_scope (ctl, to ? to : from, &self.restore.to);
     rc = rc ? rc : dtctl_check_target (ctl, to ? to : from, self.restore.to);
     dtctl_catch_signals ();
+    backup_until_t moment = {.spool.fd = -1};
+    if (rc == 0 && !is_file && (until || backup_series_is (name))) {
+        rc = s_open_moment (ctl, name, until, &env, &moment);
+        name = backup_until_path (&moment);
+    }
     rc = rc ? rc : dtctl_backup_open (ctl, name, is_file, &env, &self.restore.reader);
     rc = rc ? rc : backup_reader_require_key (self.restore.reader);
     rc = rc ? rc : s_run (&self, name);
     restore_deinit (&self.restore);
     backup_reader_close (&self.restore.reader);
+    backup_until_close (&moment);
     return dtctl_backup_exit_of (rc);
 }

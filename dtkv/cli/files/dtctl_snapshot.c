@@ -197,7 +197,7 @@ static int dtctl_snapshot (dtctl_t *self)
         return dtctl_backup_verify (self, "snapshot status", name, !reads_directory);
     }
     if (strcmp (verb, "restore") == 0 && self->args.arguments_count == 3) {
-        return dtctl_backup_restore (self, "snapshot restore", name, !reads_directory, self->args.arguments[2]);
+        return dtctl_backup_restore (self, "snapshot restore", name, !reads_directory, self->args.arguments[2], NULL);
     }
     if (save != (name != NULL) || self->args.arguments_count > 2 ||
         (!save && strcmp (verb, "take") != 0)) {

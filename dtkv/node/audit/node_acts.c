@@ -256,6 +256,13 @@ static bool s_continues_download (node_acts_t *self, const net_act_t *request)
     return known && (is_messages || offset > 0);
 }
 
+// A node with backup-dir reads the log of every group every few seconds, and logs what comes of that.
+static bool s_is_shipping (const net_act_t *request)
+{
+    return request->operation == PROTOCOL_LOG_READ && request->by_node != 0 &&
+           request->code != (uint32_t) -DT_ERR_DENIED;
+}
+
 // `dtctl group add` first asks each node whether anything is in the way.
 static bool s_is_passed_check (const net_act_t *request)
 {
@@ -305,7 +312,7 @@ void node_acts_take_request (void *argument, const net_act_t *request)
     node_acts_t *self = argument;
     bool was_entry = protocol_is (request->operation, PROTOCOL_KIND_WRITE) && request->index > 0;
     if (!s_is_act (request->operation, request->code) || was_entry || s_is_passed_check (request) ||
-        s_continues_download (self, request) ||
+        s_is_shipping (request) || s_continues_download (self, request) ||
         !s_is_within_limit (self, &(dtkv_act_t){.key = request->who, .code = request->code})) {
         return;
     }

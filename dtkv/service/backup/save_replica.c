@@ -255,7 +255,7 @@ static int s_fail_request (const s_visit_t *self)
     return s_fail (self, SAVE_REQUEST_FAILED, cause.text);
 }
 
-static int s_ask_piece (const s_visit_t *self, uint64_t index, uint64_t offset)
+static int s_ask_piece (const s_visit_t *self, uint32_t operation, uint64_t index, uint64_t offset)
 {
     dt_piece_t *piece = &self->source->piece;
     const int64_t start_ns = s_now_ns (self->source);
@@ -263,7 +263,7 @@ static int s_ask_piece (const s_visit_t *self, uint64_t index, uint64_t offset)
     do {
         dt_buffer_t body = {0};
         protocol_piece_write_sized (&body, index, offset, piece->bytes);
-        code = s_send (self, DT_ADMIN_SNAPSHOT_READ, &body, self->options);
+        code = s_send (self, operation, &body, self->options);
     } while (code == DT_TIMEOUT && dt_piece_fall_back (piece));
     if (code == DT_SUCCESS) {
         dt_piece_note (piece, self->link->result.body.bytes, s_now_ns (self->source) - start_ns);
@@ -281,7 +281,9 @@ static int s_refuse_denied (const s_visit_t *self)
     admin_link_t link = {.source = self->link->source, .client = self->link->client};
     s_visit_t visit = *self;
     visit.link = &link;
-    const int rc = s_ask_piece (&visit, 0, 0) == DT_DENIED ? s_fail_request (&visit) : 0;
+    const int rc = s_ask_piece (&visit, DT_ADMIN_SNAPSHOT_READ, 0, 0) == DT_DENIED
+                       ? s_fail_request (&visit)
+                       : 0;
     admin_link_close (&link);
     return rc;
 }
@@ -645,7 +647,7 @@ static int s_await (void *context, const backup_begun_t *begun, backup_taken_t *
     taken->bytes = status.snapshot_bytes;
     dt_bytes_t piece;
     return status.snapshot_index == taken->index ||
-                   (s_ask_piece (&visit, taken->index, 0) == DT_SUCCESS &&
+                   (s_ask_piece (&visit, DT_ADMIN_SNAPSHOT_READ, taken->index, 0) == DT_SUCCESS &&
                     dt_result_piece (&visit.link->result, &piece, &taken->bytes))
                ? 0
                : backup_why (why, DT_ERR_AGAIN, "the node does not have the snapshot");
@@ -705,7 +707,7 @@ static int s_read (void *context, backup_replica_t replica, const backup_taken_t
     if (rc != 0) {
         return rc;
     }
-    const int code = s_ask_piece (&visit, taken->index, offset);
+    const int code = s_ask_piece (&visit, DT_ADMIN_SNAPSHOT_READ, taken->index, offset);
     const char *loss = s_loss (&visit.link->result, taken);
     if (loss || !dt_code_is_success (code)) {
         return loss ? backup_why (why, DT_ERR_AGAIN, "%s", loss) : s_fail_request (&visit);
@@ -761,12 +763,34 @@ static int s_ask_blocks (void *context, backup_replica_t replica, const dt_buffe
     }
 }
 
+static int s_ask_log (void *context, backup_replica_t replica, uint64_t index, uint64_t offset,
+                      dt_buffer_t *body, backup_why_t *why)
+{
+    s_visit_t visit;
+    const int rc = s_begin_fetch (&visit, context, replica, replica.node, why);
+    if (rc != 0) {
+        return rc;
+    }
+    switch (s_ask_piece (&visit, DT_OPERATION_LOG_READ, index, offset)) {
+    case DT_SUCCESS:
+        return s_receive (&visit, body, visit.link->result.body);
+    case DT_COMPACTED:
+    case DT_CORRUPT:
+        return backup_why (why, DT_ERR_GAP, "its nodes no longer have entry %" PRIu64, index);
+    case DT_UNKNOWN_OPERATION:
+        return backup_why (why, DT_ERR_UNKNOWN_OPERATION, "its nodes run an older version");
+    default:
+        return s_fail_request (&visit);
+    }
+}
+
 void save_replica_connect (backup_source_t *source)
 {
     source->take = s_take;
     source->read = s_read;
     source->ask_moves = s_ask_moves;
     source->ask_blocks = s_ask_blocks;
+    source->ask_log = s_ask_log;
     source->hold_moves = s_hold_moves;
     source->ask_holds = s_ask_holds;
     source->prepare = s_prepare;

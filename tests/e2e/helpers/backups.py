@@ -3,12 +3,15 @@
 import os
 import re
 import shutil
+import time
 from collections.abc import Callable
+from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 from unittest import mock
 
 import lib
+from helpers.monitoring import metrics
 from helpers.topics import Topic
 from lib import Node, Workspace
 
@@ -73,3 +76,21 @@ def run_dtutl(node: Node, *words: str, code: int = 0) -> list[dict[str, Any]]:
         "json",
     ]
     return list(lib.run(command, code=code).records())
+
+
+def moment_now() -> str:
+    """A time for --until that is after all earlier writes, and before all later ones."""
+    time.sleep(0.002)
+    text = datetime.now(timezone.utc).isoformat(timespec="milliseconds")
+    time.sleep(0.002)
+    return text
+
+
+def await_shipped(node: Node) -> None:
+    """The node must have the setting `metrics`."""
+    now = time.time()
+    lib.until(
+        lambda: metrics(node).get("scheduled_backup_log_timestamp_seconds", 0) > now,
+        "the log is shipped",
+        period_s=0.05,
+    )
