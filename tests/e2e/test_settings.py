@@ -86,7 +86,7 @@ VALUES = {
 BESIDE = {
     **{
         f"backup-{name}": {"backup-dir": "/srv/a"}
-        for name in ("every", "keep", "encrypt-to", "upload")
+        for name in ("every", "log-every", "keep", "encrypt-to", "upload")
     },
     "console-cert": {"console-key": "/srv/a"},
     "console-key": {"console-cert": "/srv/a"},
