@@ -452,6 +452,7 @@ def test_backup(workspace):
         page.placeholders["PUBLIC-KEY"] = public_key_in(page.run("key new"))
         page.before("--removed")
         page.placeholders["811"] = int(index_in(page.shell("dtctl rm -ry app"))) - 1
+        page.leave_to("e2e/test_backup_log.py", "app.db --until", "/mnt/backups", "/mnt/backups")
         page.before("--dry-run", "rm -r monday; dtctl backup save monday; dtctl rm app.db.host")
         page.confirm("jobs.resize")
         page.before("revive", "dtctl get app.db.host")
