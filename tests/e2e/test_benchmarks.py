@@ -37,6 +37,13 @@ def test_bench(workspace):
     check_lines(text, r"catches up with 10000 keys in \d+ ms", 2)
 
 
+def test_bench_past(workspace):
+    text = output_of(workspace, "bench-past", "--keys", "10000", "--turns", "1", "--seconds", "1")
+    check_lines(text, rf"^revert of 2,000 keys after 10,000 other writes: {NUMBER} s$")
+    check_lines(text, rf"^all turns together: {NUMBER}$")
+    check_lines(text, rf"^restart with {NUMBER} MiB of past: {NUMBER} s; without: {NUMBER} s$")
+
+
 def test_bench_zmq_api(workspace):
     script = os.path.join(lib.ROOT, "tests/bench/zmq_api_bench.py")
     text = lib.run([script, workspace.build, "--rounds", "1", "--seconds", "0.1"]).text
