@@ -215,7 +215,7 @@
        .high = UINT64_C (3660) * 86400000) \
     X (uint64_t, past_bytes_max, "past-bytes-max", SIZE, "0", \
        "Most disk space for the past of all groups on this node. The oldest part gives way, also when the " \
-       "disk runs short. 0: 4GiB, or a tenth of the disk if that is less.") \
+       "disk runs short. 0: 4GiB, or a tenth of the disk if that is less.", .high = 1024 * 1024 * 1024 * MIB) \
     X (uint64_t, machine_stack_bytes, "machine-stack", SIZE, "0", \
        "Stack for the state machines of a program that embeds the node. It takes memory only as far as " \
        "it is used. 0: as much as a new thread gets, which is usually 8MiB.", .high = 64 * MIB) \

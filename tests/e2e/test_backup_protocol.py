@@ -24,7 +24,7 @@ def test_a_node_that_is_cut_off_refuses_a_backup_to_any_client(workspace: lib.Wo
 
 
 def test_a_begun_snapshot_is_kept_until_it_has_been_read(workspace: lib.Workspace) -> None:
-    node = workspace.node()
+    node = workspace.node(past_age="0")
     client = dongting_client.Client(node.endpoint, timeout=lib.WAIT_S)
 
     def write_and_take() -> None:
