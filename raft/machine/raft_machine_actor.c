@@ -220,7 +220,9 @@ static void s_settle (raft_machine_host_t *self)
         raft_machine_end_streams (self);
     }
     if (__builtin_expect (self->past_reads != NULL, 0)) {
+        const int64_t spent_ns = self->spent_ns; // It has a slice of its own, or reads would starve.
         raft_machine_serve_past (self);
+        self->spent_ns = spent_ns;
     }
     raft_machine_push (self);
     if (self->chunk_due_ns != FIBER_FOREVER && self->env->now_ns (self->env) >= self->chunk_due_ns) {

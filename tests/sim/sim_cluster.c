@@ -603,6 +603,11 @@ void sim_cluster_draw_options (sim_cluster_t *self, uint32_t members, dt_random_
         .election_timeout_ms = (uint32_t) dt_random_between (swarm, 100, 1000),
         .net = self->net,
     };
+    // Most seeds of campaigns, which count from the time. The seeds that are kept run as they were found.
+    if (self->seed >= UINT64_C (1799100000000000) && self->seed % 4 != 0) {
+        self->options.past_age_ms = 1000 * (1 + self->seed % 31);
+        self->options.past_bytes_max = self->seed % 4 == 1 ? 0 : 512 * 1024;
+    }
 }
 
 // Half of the clusters have groups that sleep, some of them more groups.

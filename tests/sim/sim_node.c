@@ -216,6 +216,23 @@ static snapshot_check_new_fn *s_snapshot_check (const dt_machine_t *machine)
     return known ? known : dtkv_snapshot_check_new;
 }
 
+static bool s_wants_no_replay (dt_machine_t *live, const raft_past_query_t *query, int code,
+                               raft_past_start_t *start)
+{
+    (void) live, (void) query, (void) code, (void) start;
+    return false;
+}
+
+static uint64_t s_earliest_ms (const dt_machine_t *live, raft_past_start_t oldest)
+{
+    (void) live;
+    return oldest.wall_ms;
+}
+
+// A machine behind a `wrap` cannot be replayed, but its node can keep the files.
+static const raft_past_ops_t s_unread_past = {
+    .has_past = s_restores_aside, .wants_replay = s_wants_no_replay, .earliest_ms = s_earliest_ms};
+
 static raft_machine_talk_t s_talk (const sim_node_t *self)
 {
     raft_machine_talk_t talk = node_machine_talk;
@@ -226,6 +243,7 @@ static raft_machine_talk_t s_talk (const sim_node_t *self)
     talk.take_time = self->options.take_time;
     talk.tell_pacer = talk.take_time ? s_tell_pacer : NULL;
     talk.feed = self->options.feed ? self->options.feed : talk.feed;
+    talk.past = self->options.groups[0].wrap ? &s_unread_past : talk.past;
     talk.past = self->options.past_age_ms ? talk.past : NULL;
     return talk;
 }
