@@ -229,9 +229,6 @@ int dtctl_read_line (int fd, const char *name, dtctl_lines_t *lines, const char 
 // an exit code after complaining.
 int dtctl_take_number (dtctl_t *self, const char *flag, uint64_t max, uint64_t *number);
 
-// Read an argument that is an index of the group. Returns 0, or an exit code after complaining.
-int dtctl_take_index (dtctl_t *self, size_t argument, uint64_t *index);
-
 // Ask on the terminal; true if the answer is yes. False without a terminal.
 bool dtctl_confirm (const char *question);
 

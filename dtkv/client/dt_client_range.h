@@ -42,6 +42,10 @@ static inline dt_range_t dt_range_all (void)
 //
 // Flags: DT_KEYS_ONLY, DT_META, DT_NO_VALUES, DT_COUNT_ONLY (an empty page, with `count`),
 // DT_ABSENT_OK (a missing directory counts as empty, instead of DT_NOT_FOUND).
+//
+// range.index may be DT_AT_TIME or DT_AT_INDEX (dt_client_past.h). The call that waits then also follows
+// moves, and with DT_RECURSIVE lists the whole subtree. For both it holds the whole range in memory, and
+// fails with DT_TOO_BIG beyond range.bytes_max, or 512 MiB if that is 0.
 DT_PUBLIC int dt_client_range_list_async (dt_client_t *self, dt_bytes_t path,
                                           const dt_range_t *range, const dt_call_options_t *options,
                                           dt_callback_t *callback, void *user);

@@ -87,6 +87,14 @@ DT_PUBLIC bool dt_result_versions_log (const dt_result_t *result, dt_iterator_t 
                                        dt_versions_cursor_t *next);
 DT_PUBLIC bool dt_version_next (dt_iterator_t *iterator, dt_version_t *version);
 
+// Get the changes at and below a path from the log that the nodes retain, so no versions need to be kept.
+// The ends of the range are indexes or DT_AT_TIME. Read the page with dt_result_versions_log. It has the
+// newest writes; for older ones, pass its next.index as range->to_index, until that is 0. A page may exceed
+// range->items_max, because it has all writes of its oldest millisecond. DT_KEYS_ONLY is allowed.
+// A change whose two states are unknown stands for older ones of a path that has too many.
+DT_PUBLIC int dt_client_past_log (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,
+                                  const dt_call_options_t *options, dt_result_t **result_p);
+
 enum {
     DT_VERSION_LOST = 1 << 15
 }; // In the flags of a difference's `before`, which has no value then.

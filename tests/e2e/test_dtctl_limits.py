@@ -99,9 +99,8 @@ def test_a_refused_revert_lists_no_changes(workspace: lib.Workspace) -> None:
     node = workspace.node()
     index = str(node.ctl("put", "-p", "app.first", "v", "-o", "json").record()["index"])
     fill(node, "app.", 300)
-    for limit in ("transaction-work-max=1ms", "batch-items-max=100"):
-        node.ctl("group", "set", "1", limit)
-        check_equal(len(node.ctl("revert", "app", index, code=8).lines), 0, limit)
+    node.ctl("group", "set", "1", "transaction-work-max=1ms")
+    check_equal(len(node.ctl("revert", "app", index, code=8).lines), 0)
 
 
 def test_a_disconnected_watch_says_that_it_needs_the_history(workspace: lib.Workspace) -> None:

@@ -47,11 +47,10 @@ def test_a_large_removal_is_undone_at_once_or_in_parts(workspace: Workspace) -> 
     node.ctl("batch", "-p", "-", stdin=lines.encode())
     node.ctl("rm", "-ry", "b")
     index = str(node.ctl("log", "b", "--removed", "-o", "json").record()["revert_to"])
-    check("in parts" in node.ctl("revert", "b", index, code=8).err, "advice")
-    node.ctl("group", "set", "1", "history-bytes-max=256MiB")
-    node.ctl("mkdir", "-p", "b")
+    for flags in (), ("--dry-run",):
+        check("--in-parts" in node.ctl("revert", "b", index, *flags, code=8).err, "advice")
+    node.ctl("revert", "b", index, "--in-parts")
     for child in "b.0", "b.1":
-        node.ctl("revert", child, index)
         check_equal(len(node.ctl("ls", child).lines), 5)
 
 

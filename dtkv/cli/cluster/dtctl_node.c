@@ -5,12 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dt_moment_posix.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_msgpack.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/cluster/admin_node.h"
+#include "transport/protocol/protocol_hello.h"
 
 static int dtctl_ping (dtctl_t *self)
 {
@@ -123,6 +125,25 @@ static int s_status_without_groups (dtctl_t *self)
     return DTCTL_EXIT_OK;
 }
 
+// A line for people, whose time can be given to revert.
+static void s_status_past (dtctl_t *self, const dt_result_t *result)
+{
+    const msgpack_slice_t status = {result->body.data, result->body.bytes};
+    const uint64_t from_ms = protocol_status_find (status, "past_from_ms").number;
+    const uint64_t now_ms = protocol_status_find (status, "wall_ms").number;
+    char from[DT_MOMENT_TEXT_BYTES] = "none";
+    dt_buffer_t age = {0};
+    if (from_ms != 0) {
+        dt_moment_write (from_ms, from);
+        dt_buffer_printf (&age, " (");
+        dtctl_text_duration (&age, now_ms > from_ms ? (now_ms - from_ms) / 1000 * 1000 : 0);
+        dt_buffer_printf (&age, " ago)");
+    }
+    dtctl_output_simple (self->out, "%-28s %s%.*s\n", "past_from", from, (int) age.bytes,
+                         age.bytes ? (const char *) age.data : "");
+    dt_buffer_deinit (&age);
+}
+
 static int dtctl_status (dtctl_t *self)
 {
     int rc = dtctl_connect (self);
@@ -157,6 +178,7 @@ static int dtctl_status (dtctl_t *self)
     while (dt_status_item_next (&iterator, &item)) {
         s_status_item (self, &item, state.index_offset);
     }
+    s_status_past (self, result);
     if (json) {
         dtctl_output_end (self->out);
     }
@@ -218,6 +240,7 @@ static int dtctl_info (dtctl_t *self)
 const dtctl_command_t dtctl_command_status = {
     "status", DTCTL_SECTION_MONITORING, "", "show the current state of one node",
     "Without --group, it shows the first group, or another one if the node does not host that group.\n"
+    "past_from is the earliest time that this replica can answer for, as in dtctl revert PATH TIME.\n"
     "\n"
     "  dtctl status\n"
     "  dtctl status -o json\n",

@@ -1,4 +1,4 @@
-// dtctl_diff - the command diff: what became of a subtree between two indexes.
+// dtctl_diff - the command diff: what became of a subtree between two moments.
 
 #include <inttypes.h>
 #include <string.h>
@@ -6,8 +6,8 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_moment.h"
 #include "dtkv/cli/dtctl_topics.h"
-#include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/service/tree/document_diff.h"
 
 // Kept versions come with their values, even if only names are asked for.
@@ -58,15 +58,6 @@ static int s_print (void *user, const dt_diff_item_t *item)
     return 0;
 }
 
-int dtctl_take_index (dtctl_t *self, size_t argument, uint64_t *index)
-{
-    const char *text = self->args.arguments[argument];
-    if (dtctl_parse_number (text + (*text == '@'), UINT64_MAX, index) != 0) {
-        return dtctl_usage (self, "%s: an index must be a whole number, as shown by get -l", text);
-    }
-    return 0;
-}
-
 static int dtctl_diff (dtctl_t *self)
 {
     if (self->args.arguments_count < 2 || dtctl_args_has (&self->args, "file") ||
@@ -77,9 +68,9 @@ static int dtctl_diff (dtctl_t *self)
     }
     dt_diff_range_t range = {0};
     dt_bytes_t path = {0};
-    int rc = dtctl_take_index (self, 1, &range.from_index);
+    int rc = dtctl_take_moment (self, self->args.arguments[1], &range.from_index);
     if (rc == 0 && self->args.arguments_count > 2) {
-        rc = dtctl_take_index (self, 2, &range.to_index);
+        rc = dtctl_take_moment (self, self->args.arguments[2], &range.to_index);
         if (rc == 0 && range.to_index == 0 && range.from_index > 0) { // 0 would mean the present.
             rc = dtctl_usage (self, DOCUMENT_BACKWARDS);
         }
@@ -88,6 +79,7 @@ static int dtctl_diff (dtctl_t *self)
         rc = dtctl_connect (self);
     }
     if (rc == 0) {
+        dtctl_await_replays (self);
         rc = dtctl_take_path (self, self->args.arguments[0], true, &path);
     }
     uint32_t flags = dtctl_args_has (&self->args, "keys-only") ? DT_KEYS_ONLY : 0u;
@@ -120,18 +112,20 @@ static const dtctl_flag_t s_diff_flags[] = {
 
 const dtctl_command_t dtctl_command_diff = {
     "diff", DTCTL_SECTION_HISTORY, "PATH FROM [TO] | PATH --file FILE",
-    "show what changed between two indexes, or compare with a file",
-    "An index is the position of a write in the group's log, like a revision in etcd. Without TO,\n"
-    "diff compares the state at FROM with the current state. Nodes keep only recent history.\n"
+    "show what changed between two times or indexes, or compare with a file",
+    "FROM and TO are times or indexes. An index is the position of a write in the group's log, like\n"
+    "a revision in etcd. Without TO, diff compares the state at FROM with the current state.\n"
+    DTCTL_MOMENT_HELP
     "\n"
     "Prints one line per key or directory that differs: + (created), - (removed) or ~ (changed), the\n"
     "path, and the old and new values. The path of a directory ends with a dot. A key that was\n"
-    "created and removed again between the two indexes is not shown.\n"
+    "created and removed again in between is not shown.\n"
     "Mounted subtrees are included. If one has to be left out, a note says why and the exit code is 1.\n"
     "\n"
     "With --file, diff shows what apply --prune would change, and exits with 4 if anything differs.\n"
     "\n"
     "  dtctl diff shop --file shop.yaml\n"
+    "  dtctl diff app '20m ago'\n"
     "  dtctl diff app 1234\n"
     "  dtctl diff -o json . 1234 2000\n",
     s_diff_flags, 1, 3, dtctl_diff};

@@ -8,7 +8,9 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_moment.h"
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_path.h"
@@ -119,22 +121,34 @@ void dtctl_simple_left (dtctl_t *self, uint64_t left_ms)
     dt_buffer_deinit (&text);
 }
 
+static int s_fail_to_come (dtctl_t *self, uint64_t index)
+{
+    dtctl_caller_t caller = dtctl_caller (self);
+    return protocol_past_is_marked (index)
+               ? document_past_refuse (&caller.base)
+               : dtctl_usage (self, "--at %" PRIu64 ": that index is in the future", index);
+}
+
 static int dtctl_get (dtctl_t *self)
 {
     uint64_t connect_us = 0;
     dt_bytes_t path;
     uint64_t at = 0;
-    int rc = dtctl_take_number (self, "at", UINT64_MAX, &at);
+    int rc = dtctl_take_moment (self, dtctl_args_value (&self->args, "at"), &at);
     if (rc == 0) {
         rc = dtctl_trace_connect (self, &connect_us);
     }
     if (rc == 0) {
         rc = dtctl_take_path (self, self->args.arguments[0], true, &path);
     }
+    bool meta = self->names_writers = dtctl_args_has (&self->args, "long");
+    if (rc == 0 && dtctl_args_has (&self->args, "at")) {
+        const bool is_plain = !meta && dtctl_output_format (self->out) == DTCTL_FORMAT_SIMPLE;
+        rc = dtctl_choose_past (self, path, is_plain ? DOCUMENT_PAST_VALUE : DOCUMENT_PAST_NODE, &at);
+    }
     if (rc != 0) {
         return rc;
     }
-    bool meta = self->names_writers = dtctl_args_has (&self->args, "long");
     dt_call_options_t options = dtctl_call_options (self, DT_META);
     dt_result_t *result;
     dt_node_t node;
@@ -151,7 +165,7 @@ static int dtctl_get (dtctl_t *self)
     dtctl_trace_end (self, connect_us, result);
     if (code == DT_CLIENT_REQ_ERROR && at) {
         dt_result_free (&result);
-        return dtctl_usage (self, "--at %" PRIu64 ": that index is in the future", at);
+        return s_fail_to_come (self, at);
     }
     if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("get", path, code, &result);
@@ -249,11 +263,6 @@ static bool s_is_to_come (const dtctl_range_t *range, int code)
     return code == DT_CLIENT_REQ_ERROR && range->range.index > 0;
 }
 
-static int s_fail_to_come (dtctl_t *self, const dtctl_range_t *range)
-{
-    return dtctl_usage (self, "--at %" PRIu64 ": that index is in the future", range->range.index);
-}
-
 // ls --count-only: one number, counted by the node.
 static int s_count (dtctl_t *self, dt_bytes_t path, uint32_t flags, const dtctl_range_t *range)
 {
@@ -266,7 +275,7 @@ static int s_count (dtctl_t *self, dt_bytes_t path, uint32_t flags, const dtctl_
                    : dt_client_list (self->client, path, NULL, &options, &result);
     if (s_is_to_come (range, code)) {
         dt_result_free (&result);
-        return s_fail_to_come (self, range);
+        return s_fail_to_come (self, range->range.index);
     }
     if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("ls", path, code, &result);
@@ -311,13 +320,14 @@ static int s_list_end (dt_list_t *list, const char *action, dt_bytes_t path, int
 static int s_take_range (dtctl_t *self, dtctl_range_t *range)
 {
     int rc = dtctl_range_take (range, self, true);
-    rc = rc ? rc : dtctl_take_number (self, "at", UINT64_MAX, &range->range.index);
+    rc = rc ? rc : dtctl_take_moment (self, dtctl_args_value (&self->args, "at"), &range->range.index);
     range->range.reverse = dtctl_args_has (&self->args, "reverse");
-    range->given |= range->range.reverse || dtctl_args_has (&self->args, "at");
+    range->given |= range->range.reverse;
     if (rc == 0 && range->given && dtctl_args_has (&self->args, "recursive")) {
         rc = dtctl_usage (
-            self, "--recursive cannot be combined with --prefix, --from, --to, --reverse or --at");
+            self, "--recursive cannot be combined with --prefix, --from, --to or --reverse");
     }
+    range->given |= dtctl_args_has (&self->args, "at");
     return rc;
 }
 
@@ -343,6 +353,13 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
         return dtctl_usage (self, "--keys-only cannot be combined with --long or --values");
     }
     uint32_t flags = dtctl_args_has (&self->args, "recursive") ? DT_RECURSIVE : 0u;
+    if (dtctl_args_has (&self->args, "at")) {
+        rc = dtctl_choose_past (self, path, flags ? DOCUMENT_PAST_SUBTREE : DOCUMENT_PAST_CHILDREN,
+                                &range->range.index);
+    }
+    if (rc != 0) {
+        return rc;
+    }
     if (dtctl_args_has (&self->args, "count-only")) {
         return s_count (self, path, flags, range);
     }
@@ -370,7 +387,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
                         "groups do not answer",
                         client_list_undescribed (list));
     }
-    rc = s_is_to_come (range, code) ? s_fail_to_come (self, range)
+    rc = s_is_to_come (range, code) ? s_fail_to_come (self, range->range.index)
          : limit > 0                ? s_list_end (list, "ls", path, code)
                                     : DTCTL_EXIT_OK;
     const dt_result_t *refusal = rc == DTCTL_EXIT_DENIED ? dt_list_result (list) : NULL;
@@ -530,7 +547,7 @@ static int dtctl_tree (dtctl_t *self)
 
 static const dtctl_flag_t s_get_flags[] = {
     S_FLAG_LONG,
-    {"at", 0, "INDEX", "read the state at this index, which must still be in the history", false},
+    DTCTL_FLAG_AT,
     DTCTL_FLAG_TRACE,
     {0},
 };
@@ -539,11 +556,13 @@ const dtctl_command_t dtctl_command_get = {
     "get", DTCTL_SECTION_KEYS, "KEY", "print the value of a key",
     "Writes the exact bytes of the value and nothing else. On a terminal, it escapes control\n"
     "characters and adds a newline.\n"
+    DTCTL_MOMENT_HELP
     "\n"
     "  dtctl get app.db.url\n"
     "  dtctl get app.logo > logo.png\n"
     "  dtctl get -o json app.db.url\n"
     "  dtctl get -l app.db.url            show its size, version, index and time\n"
+    "  dtctl get --at 14:02 app.db.url    show the value that it had at 14:02\n"
     "  dtctl get --at 1234 app.db.url     show the value that it had at index 1234\n",
     s_get_flags, 1, 1, dtctl_get};
 
@@ -559,7 +578,7 @@ static const dtctl_flag_t s_ls_flags[] = {
     DTCTL_FLAG_FROM_NAME,
     DTCTL_FLAG_TO_NAME,
     {"reverse", 0, NULL, "list in reverse order", false},
-    {"at", 0, "INDEX", "read the state at this index, which must still be in the history", false},
+    DTCTL_FLAG_AT,
     {0},
 };
 
@@ -576,6 +595,7 @@ const dtctl_command_t dtctl_command_ls = {
     "  dtctl ls -Rv app                   print names and values, separated by a tab\n"
     "  dtctl ls -R --count-only app       count the entries\n"
     "  dtctl ls -o json app | jq -r .name.text\n"
+    "  dtctl ls -Rv app --at '20m ago'    print them as they were then\n"
     "  dtctl ls app.users --prefix adm\n"
     "  dtctl ls app.jobs --from 2026-01-31 --to 2026-02 --reverse --limit 10\n",
     s_ls_flags, 0, 1, dtctl_list};

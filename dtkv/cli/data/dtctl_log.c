@@ -1,4 +1,4 @@
-// dtctl_log - the command log: who changed what in a subtree that keeps versions, or what was removed.
+// dtctl_log - the command log: who changed what in a subtree, or what was removed.
 
 #include <inttypes.h>
 
@@ -6,7 +6,9 @@
 #include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_moment.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/tree/document_past_log.h"
 #include "dtkv/service/tree/document_removals.h"
 #include "dtkv/service/tree/document_typed_log.h"
 
@@ -19,6 +21,9 @@ typedef struct {
     uint64_t index;       // Of the last write that was shown; 0 before the first.
     dt_buffer_t hidden;   // The line for a `%types` key in that write, while it has shown nothing.
     bool has_lines;       // It has shown a change.
+    bool is_retained;     // The writes come from the retained log, and not from kept versions.
+    uint64_t until_ms;    // Later writes are skipped; 0: none are.
+    uint64_t last_index;  // The log ends before the first write up to this index.
 } s_log_t;
 
 static void s_print_write (const s_log_t *self, const dt_version_t *version)
@@ -34,7 +39,9 @@ static void s_print_write (const s_log_t *self, const dt_version_t *version)
     }
     if (!version->is_complete) {
         dt_buffer_printf (&text, "  (%s)",
-                          version->before.kind == DT_STATE_UNKNOWN
+                          self->is_retained ? "earlier changes of this path are left out; to see "
+                                              "them, give this index after the path"
+                          : version->before.kind == DT_STATE_UNKNOWN
                               ? "too large to keep, or a forced unmount"
                               : "some changes are no longer kept");
     }
@@ -162,6 +169,12 @@ static void s_print_types (s_log_t *self, const dt_version_t *version)
 static bool s_print (void *user, const dt_version_t *version, document_retype_t retype)
 {
     s_log_t *self = user;
+    if (version->index <= self->last_index) {
+        return false;
+    }
+    if (self->until_ms && version->time_ms > self->until_ms) {
+        return true;
+    }
     if (version->index != self->index) {
         s_end_write (self);
         if (self->writes_left == 0) {
@@ -217,49 +230,87 @@ static bool s_print_removal (void *user, const document_removal_t *removal)
     return --self->writes_left > 0 && !dtctl_output_is_unread (out);
 }
 
+// `until` is 0, a plain index or a time.
+static int s_read_versions (s_log_t *self, service_caller_t *caller, dt_bytes_t path,
+                            uint64_t until)
+{
+    self->until_ms = protocol_past_time_ms (until);
+    document_typed_log_t pages = {
+        {caller, path, .cursor.index = self->until_ms ? 0 : until}, s_print, .user = self};
+    int rc = 0;
+    for (bool more = true; rc == 0 && more;) {
+        rc = document_typed_log_page (&pages);
+        more = pages.log.has_more && !dtctl_output_is_unread (self->out);
+    }
+    s_end_write (self);
+    document_typed_log_deinit (&pages);
+    if (rc == DTCTL_EXIT_NOT_FOUND) {
+        dtctl_complain ("log: without versions, add --since '1h ago' to see recent changes, or "
+                        "--removed to find a recent removal");
+    }
+    return rc;
+}
+
+static int s_read_since (s_log_t *self, service_caller_t *caller, dt_bytes_t path,
+                         dt_diff_range_t range)
+{
+    int rc =
+        document_past_choose (caller, path, DOCUMENT_PAST_LOG, &range.from_index, &range.to_index);
+    if (rc == 0 && !protocol_past_is_marked (range.from_index)) {
+        self->last_index = range.from_index;
+        return s_read_versions (self, caller, path, range.to_index);
+    }
+    self->is_retained = true;
+    for (bool more = true; rc == 0 && more;) {
+        rc = document_past_log_page (caller, path, &range, s_print, self);
+        more = range.to_index != 0 && !dtctl_output_is_unread (self->out);
+    }
+    s_end_write (self);
+    return rc;
+}
+
 static int dtctl_log (dtctl_t *self)
 {
     s_log_t log = {.out = self->out,
                    .has_values = !dtctl_args_has (&self->args, "keys-only"),
                    .writes_left = UINT64_MAX};
     const bool wants_removals = dtctl_args_has (&self->args, "removed");
-    if (wants_removals && self->args.arguments_count > 1) {
-        return dtctl_usage (self, "--removed takes no index");
+    const char *since = dtctl_args_value (&self->args, "since");
+    const char *until = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
+    if (wants_removals && (until || since)) {
+        return dtctl_usage (self, "--removed takes no index or time");
     }
-    dt_versions_cursor_t cursor = {0};
+    dt_diff_range_t range = {0};
     dt_bytes_t path = {0};
     int rc = dtctl_take_number (self, "count", UINT64_MAX, &log.writes_left);
-    if (rc == 0 && self->args.arguments_count > 1) {
-        rc = dtctl_take_index (self, 1, &cursor.index);
-        log.writes_left = cursor.index > 0 ? log.writes_left : 0;
-    }
+    rc = rc == 0 ? dtctl_take_moment (self, since, &range.from_index) : rc;
+    rc = rc == 0 ? dtctl_take_moment (self, until, &range.to_index) : rc;
+    log.writes_left = until && range.to_index == 0 ? 0 : log.writes_left;
     rc = rc == 0 ? dtctl_connect (self) : rc;
     rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
+    if (rc != 0) {
+        return rc;
+    }
     dtctl_caller_t caller = dtctl_caller (self);
-    if (rc == 0 && wants_removals) {
+    if (wants_removals) {
         return log.writes_left ? document_removals_each (&caller.base, path, s_print_removal, &log)
                                : 0;
     }
     caller.base.reveals = dtctl_reveals (self);
-    document_typed_log_t pages = {{&caller.base, path, .cursor = cursor}, s_print, .user = &log};
-    for (bool more = true; rc == 0 && more;) {
-        rc = document_typed_log_page (&pages);
-        more = pages.log.has_more && !dtctl_output_is_unread (self->out);
-    }
-    s_end_write (&log);
-    if (rc == DTCTL_EXIT_NOT_FOUND) {
-        dtctl_complain ("log: to find a recent removal without versions, add --removed");
-    }
+    dtctl_await_replays (self);
+    rc = since ? s_read_since (&log, &caller.base, path, range)
+               : s_read_versions (&log, &caller.base, path, range.to_index);
     if (rc == 0 && log.index == 0 && log.writes_left > 0) {
-        dtctl_complain ("log: no changes are kept at this path%s",
-                        self->args.arguments_count > 1 ? " up to this index" : "");
+        dtctl_complain ("log: %s", since   ? "nothing has changed at this path in that period"
+                                   : until ? "no changes are kept at this path up to this index"
+                                           : "no changes are kept at this path");
     }
-    document_typed_log_deinit (&pages);
     return rc;
 }
 
 // clang-format off
 static const dtctl_flag_t s_log_flags[] = {
+    {"since", 0, "WHEN", "show the writes after this time or index; needs no versions", false},
     {"count", 'n', "NUMBER", "show only this many writes", false},
     {"keys-only", 0, NULL, "do not show values", false},
     {"removed", 0, NULL, "find recent removals, and show how to undo them; needs no versions", false},
@@ -268,14 +319,16 @@ static const dtctl_flag_t s_log_flags[] = {
 };
 
 const dtctl_command_t dtctl_command_log = {
-    "log", DTCTL_SECTION_HISTORY, "PATH [INDEX]", "show who changed what, when and why",
-    "PATH must be in a subtree that keeps versions (see dtctl versions). The newest write comes\n"
-    "first, or the newest one up to INDEX. Each change is shown as + (created), - (removed) or\n"
-    "~ (changed), with the old and the new value.\n"
+    "log", DTCTL_SECTION_HISTORY, "PATH [UNTIL]", "show who changed what, when and why",
+    "Without --since, PATH must be in a subtree that keeps versions (see dtctl versions). The newest\n"
+    "write comes first, or the newest one up to the time or index UNTIL. Each change is shown as\n"
+    "+ (created), - (removed) or ~ (changed), with the old and the new value.\n"
+    DTCTL_MOMENT_HELP
     "\n"
     "With --removed, log searches the node's history instead, and prints a dtctl revert command for\n"
     "each removal. Subtrees mounted below PATH come last. The exit code is 3 if it finds none.\n"
     "\n"
+    "  dtctl log app --since '20m ago'\n"
     "  dtctl log app.db -n 5\n"
     "  dtctl log app.db --removed\n",
     s_log_flags, 1, 2, dtctl_log};

@@ -5,6 +5,7 @@
 
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_moment.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/service/tree/document_revert.h"
 
@@ -76,13 +77,10 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
     (void) document_revert_say_lost (revert);
     uint64_t index;
     rc = document_revert_send (revert, is_dry_run, &index);
-    if (rc == DTCTL_EXIT_LIMIT) {
-        dtctl_complain (
-            "revert: if a limit of your principal is the cause, ask an administrator to run this "
-            "command. Or revert it in parts: if PATH is gone, run dtctl mkdir -p PATH, and then "
-            "revert each child that dtctl diff -k PATH INDEX lists to the same index. Those writes "
-            "can push the index out of the history, so if history-bytes-max is below 256MiB, first "
-            "have it raised with dtctl group set");
+    if (rc == DTCTL_EXIT_LIMIT && !dtctl_args_has (&self->args, "in-parts")) {
+        dtctl_complain ("revert: if the write is too large, add --in-parts to make several. If a "
+                        "limit of your principal is the cause, ask an administrator to run this "
+                        "command");
     }
     if (rc != 0) {
         return rc;
@@ -98,6 +96,7 @@ static int dtctl_revert (dtctl_t *self)
 {
     document_revert_options_t options = {
         .message = dt_text (dtctl_args_value (&self->args, "message")),
+        .is_in_parts = dtctl_args_has (&self->args, "in-parts"),
         .is_undo = dtctl_args_has (&self->args, "undo"),
         .skips_lost = dtctl_args_has (&self->args, "skip-lost"),
         .removes_moved = dtctl_args_has (&self->args, "remove-moved")};
@@ -107,13 +106,17 @@ static int dtctl_revert (dtctl_t *self)
     if (options.message.bytes > DT_PATCH_MESSAGE_BYTES_MAX) {
         return dtctl_usage (self, "--message must not exceed %d bytes", DT_PATCH_MESSAGE_BYTES_MAX);
     }
-    int rc = dtctl_take_index (self, 1, &options.index);
+    int rc = dtctl_take_moment (self, self->args.arguments[1], &options.index);
+    if (rc == 0 && options.is_undo && protocol_past_time_ms (options.index)) {
+        return dtctl_usage (self, "--undo needs the index of one write, as dtctl log shows it");
+    }
     rc = rc == 0 ? dtctl_connect (self) : rc;
     rc = rc == 0 ? dtctl_take_scope (self, self->args.arguments[0], &options.path) : rc;
     rc = rc == 0 ? dtctl_check_target (self, self->args.arguments[0], options.path) : rc;
     if (rc != 0) {
         return rc;
     }
+    dtctl_await_replays (self);
     dtctl_caller_t caller = dtctl_caller (self);
     document_revert_t *revert = document_revert_new (&caller.base, options);
     rc = document_revert_plan (revert);
@@ -124,28 +127,32 @@ static int dtctl_revert (dtctl_t *self)
 
 // clang-format off
 static const dtctl_flag_t s_revert_flags[] = {
-    {"undo", 0, NULL, "take back only the write at INDEX; needs kept versions", false},
+    {"undo", 0, NULL, "take back only the write with the index WHEN; needs kept versions", false},
     {"skip-lost", 0, NULL, "leave keys as they are if their version is no longer kept", false},
     {"remove-moved", 0, NULL, "with --undo: remove keys that were moved in; do not move them back",
      false},
+    {"in-parts", 0, NULL, "make several writes, for a rollback that is too large for one", false},
     {"message", 'm', "TEXT", "the reason for the change, which dtctl log shows", false},
     {"dry-run", 'n', NULL, "only show what would be done", false},
     {0},
 };
 
 const dtctl_command_t dtctl_command_revert = {
-    "revert", DTCTL_SECTION_HISTORY, "PATH INDEX", "roll a subtree back to its state at an earlier index",
+    "revert", DTCTL_SECTION_HISTORY, "PATH WHEN", "roll a subtree back to its state at an earlier time or index",
+    DTCTL_MOMENT_HELP
+    "\n"
     "The rollback is atomic. If the subtree changes while revert runs, nothing is written and the\n"
-    "exit code is 4. A rollback of more than 200000 keys or 8 MiB fails with exit code 8.\n"
-    "Without versions or --message, one that brings back no removed key must fit in a transaction.\n"
-    "Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
-    "history. You can undo a revert with another revert. dtctl log --removed finds a removal.\n"
+    "exit code is 4. A rollback of more than 200000 keys or 8 MiB fails with exit code 8, unless you\n"
+    "give --in-parts. That is not atomic, and overwrites what others write to those keys meanwhile.\n"
+    "Locks and temporary keys are not touched. You can undo a revert with another revert.\n"
     "Subtrees mounted below PATH are reverted too. The exit code is 1 if one is left out.\n"
     "If newer keys may have been moved out of that one, nothing is written and the exit code is 4.\n"
-    "In a subtree that keeps versions, INDEX can be any kept index.\n"
+    "In a subtree that keeps versions, WHEN can be as old as those.\n"
     "Topics, their consumers, timers and producers, and the directories above them stay as they are.\n"
     "\n"
-    "  dtctl revert -n app 1234           show what would change\n"
+    "  dtctl log app --since '20m ago'    find the mistake\n"
+    "  dtctl revert -n app 14:02          show what would change\n"
+    "  dtctl revert app 14:02\n"
     "  dtctl revert --undo app 1240       take back one write that dtctl log shows\n"
     "  dtctl revert app 1234\n",
     s_revert_flags, 2, 2, dtctl_revert};

@@ -20,11 +20,13 @@
 #include "dtkv/backup/backup_rights.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_moment.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/cli/files/dtctl_name.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_list.h"
+#include "dtkv/client/dt_client_range.h"
 #include "dtkv/service/tree/document_secrets.h"
 
 #define S_TOPIC "a topic; save its messages with dtctl read -o json"
@@ -32,6 +34,7 @@
 typedef struct {
     dtctl_t *dtctl;
     dt_bytes_t path; // Of the subtree.
+    uint64_t index;  // The marked index of the moment to export; 0 for the present.
     int root_fd;
     bool skip_links;
     dt_buffer_t parent; // segments of the directory that parent_fd is
@@ -352,6 +355,9 @@ static bool s_would_expose (s_export_t *self, int folder_fd, const char *name, d
         !(st.st_mode & S_IROTH)) {
         return false;
     }
+    if (self->index) {
+        document_secrets_recall (&self->secrets, self->index);
+    }
     dt_buffer_t path = {0};
     (void) document_own_prefix (&path, self->path);
     dt_buffer_append (&path, key.data, key.bytes);
@@ -424,7 +430,9 @@ static void s_take (s_export_t *self, const dt_list_item_t *item)
 static int s_run (s_export_t *self, dt_bytes_t path)
 {
     dt_call_options_t options = dtctl_call_options (self->dtctl, DT_RECURSIVE);
-    dt_list_t *list = client_list_open (self->dtctl->client, path, 0, &options);
+    const dt_range_t past = {.to_end = true, .index = self->index};
+    dt_list_t *list = self->index ? dt_list_range_open (self->dtctl->client, path, &past, &options)
+                                  : client_list_open (self->dtctl->client, path, 0, &options);
     client_list_join_groups (list);
     dt_list_item_t item;
     int code = DT_SUCCESS;
@@ -500,11 +508,13 @@ static bool s_is_topic (dtctl_t *dtctl, dt_bytes_t path)
 }
 
 // Make sure there is a directory to export, before one is created for it.
-static int s_check_source (dtctl_t *dtctl, dt_bytes_t path)
+static int s_check_source (dtctl_t *dtctl, dt_bytes_t path, uint64_t index)
 {
     dt_call_options_t options = dtctl_call_options (dtctl, DT_COUNT_ONLY);
     dt_result_t *result;
-    int code = dt_client_list (dtctl->client, path, NULL, &options, &result);
+    const dt_range_t past = {.to_end = true, .index = index};
+    int code = index ? dt_client_range_list (dtctl->client, path, &past, &options, &result)
+                     : dt_client_list (dtctl->client, path, NULL, &options, &result);
     int rc = 0;
     if (code == DT_PARENT_NOT_DIR) {
         dtctl_complain ("export %.*s: this is a key, not a directory; read it with dtctl get",
@@ -542,12 +552,17 @@ static int dtctl_export (dtctl_t *dtctl)
                                    "ls -Rv -o json or snapshot save -");
     }
     self.skip_links = links && strcmp (links, "skip") == 0;
-    int rc = dtctl_connect (dtctl);
+    const char *at = dtctl_args_value (&dtctl->args, "at");
+    int rc = dtctl_take_moment (dtctl, at, &self.index);
+    rc = rc ? rc : dtctl_connect (dtctl);
     if (rc == 0) {
         rc = dtctl_take_path (dtctl, dtctl->args.arguments[0], true, &path);
     }
+    if (rc == 0 && at) {
+        rc = dtctl_choose_past (dtctl, path, DOCUMENT_PAST_SUBTREE, &self.index);
+    }
     if (rc == 0) {
-        rc = s_check_source (dtctl, path);
+        rc = s_check_source (dtctl, path, self.index);
     }
     if (rc != 0) {
         return rc;
@@ -560,7 +575,7 @@ static int dtctl_export (dtctl_t *dtctl)
     }
     dtctl_caller_t caller = dtctl_caller (dtctl);
     self.secrets.lookup.caller = &caller.base;
-    self.path = path;
+    self.path = self.secrets.top = path;
     rc = s_run (&self, path);
     document_secrets_deinit (&self.secrets);
     s_report (&self);
@@ -586,6 +601,7 @@ static const dtctl_flag_t s_export_flags[] = {
     {"no-types", 0, NULL, "with --format: write all values as text, and lists as maps", false},
     {"profile", 0, "NAMES", "with --format: merge the documents for these Spring profiles", false},
     {"links", 0, "HOW", "what to do with symbolic links: keep or skip (default: keep)", false},
+    DTCTL_FLAG_AT,
     DTCTL_FLAG_SKIP_OK,
     {0},
 };
@@ -607,6 +623,7 @@ const dtctl_command_t dtctl_command_export = {
     "With --format, export is the reverse of apply: it prints the subtree as it was at one moment.\n"
     "\n"
     "  dtctl export shop --format yaml > shop.yaml\n"
+    "  dtctl export shop --format yaml --at 14:02\n"
     "  dtctl export etc /tmp/etc-copy && diff -r /etc /tmp/etc-copy\n",
     s_export_flags, 1, 2, dtctl_export};
 // clang-format on

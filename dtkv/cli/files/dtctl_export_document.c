@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/cli/dtctl_moment.h"
 #include "dtkv/cli/files/dtctl_load.h"
 #include "dtkv/service/tree/document_stored.h"
 
@@ -62,10 +63,14 @@ int dtctl_export_document (dtctl_t *dtctl)
     dt_bytes_t path = {0};
     document_stored_t stored = {0};
     int rc = dtctl_take_format (dtctl, &format);
+    const char *at = dtctl_args_value (args, "at");
+    uint64_t index = 0;
+    rc = rc ? rc : dtctl_take_moment (dtctl, at, &index);
     rc = rc ? rc : dtctl_connect (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, args->arguments[0], true, &path);
+    rc = rc || !at ? rc : dtctl_choose_past (dtctl, path, DOCUMENT_PAST_SUBTREE, &index);
     dtctl_caller_t caller = dtctl_caller (dtctl);
-    rc = rc ? rc : document_stored_read (&stored, &caller.base, path, false);
+    rc = rc ? rc : document_stored_read_at (&stored, &caller.base, path, index);
     if (rc == 0) {
         rc = stored.entries.count > 0 ? s_write (dtctl, &stored, format)
                                       : dtctl_fail ("export", path, DT_NOT_FOUND, NULL);

@@ -3,6 +3,7 @@
 
 #include "dtkv/client/calls/client_diff.h"
 
+#include "dtkv/client/calls/client_past.h"
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/request/client_refuse.h"
@@ -40,7 +41,7 @@ typedef struct {
     dt_bytes_t path;
     dt_diff_range_t range;
     dt_call_options_t options;
-    const client_diff_hooks_t *hooks;
+    client_diff_hooks_t hooks;
     dt_buffer_t referrals; // A run of them as the nodes sent them, each once.
     dt_buffer_t items;     // The page so far, as a run of s_write_item.
     dt_buffer_t last;      // The path at which it ends; empty if nothing follows.
@@ -231,16 +232,15 @@ static dt_result_t *s_finish (const s_diff_t *self, const dt_result_t *first)
 
 // --- the parts -----------------------------------------------------------------------------------
 
-static int s_send (s_diff_t *self, const s_part_t *part, uint64_t margin_ms)
+static int s_send_once (s_diff_t *self, const s_part_t *part, uint64_t margin_ms)
 {
     const bool is_first = part->ticket.bytes == 0;
     const client_element_t body[] = {
         client_as_path (part->path),
         client_as_number (is_first ? self->range.from_index : 0),
-        client_as_number (is_first ? self->range.to_index : 0),
-        client_as_number (self->hooks && self->hooks->marks
-                              ? PROTOCOL_FLAG_PREVIOUS | PROTOCOL_FLAG_NO_VALUES
-                              : self->options.flags),
+        client_as_number (is_first ? client_past_end (self->range.from_index, self->range.to_index)
+                                   : 0),
+        client_as_number (self->options.flags),
         client_as_number (self->range.items_max),
         client_nil_if (self->range.after.bytes == 0, client_as_bytes (self->range.after)),
         client_as_bytes (part->ticket),
@@ -253,6 +253,16 @@ static int s_send (s_diff_t *self, const s_part_t *part, uint64_t margin_ms)
     }
     dt_result_free (&self->result);
     WAIT_FOR (self->client, &self->result, client_send, DT_OPERATION_DIFF, body, 8, &options);
+}
+
+static int s_send (s_diff_t *self, const s_part_t *part, uint64_t margin_ms)
+{
+    int64_t began_ms = 0;
+    int code;
+    do {
+        code = s_send_once (self, part, margin_ms);
+    } while (client_past_waits (self->client, &self->options, &began_ms, &self->result));
+    return code;
 }
 
 // Enter an array, and return the run of its elements.
@@ -270,8 +280,8 @@ static int s_take (s_diff_t *self)
     msgpack_cursor_t cursor = client_cursor_of (self->result);
     const bool has_referrals = client_cursor_enter (&cursor, 2) > 0;
     dt_bytes_t items = s_read_run (&cursor);
-    if (self->hooks && self->hooks->marks) {
-        self->hooks->marks (self->hooks->user, self->result);
+    if (self->hooks.take_reply) {
+        self->hooks.take_reply (self->hooks.user, self->result);
         items.bytes = 0;
     }
     const dt_bytes_t next = client_cursor_value (&cursor);
@@ -309,11 +319,13 @@ static int s_fail_lost (s_diff_t *self, dt_bytes_t path, const char *why)
 
 static int s_add_part (s_diff_t *self, const s_part_t *part, uint32_t first_group)
 {
-    const client_diff_hooks_t *hooks = self->hooks;
-    int code = part->group == 0
-                   ? s_fail_lost (self, part->path, "was mounted or unmounted in between")
-                   : s_send (self, part,
-                             hooks ? hooks->margin_ms (hooks->user, first_group, part->group) : 0);
+    const client_diff_hooks_t *hooks = &self->hooks;
+    int code =
+        part->group == 0
+            ? s_fail_lost (self, part->path, "was mounted or unmounted in between")
+            : s_send (self, part,
+                      hooks->margin_ms ? hooks->margin_ms (hooks->user, first_group, part->group)
+                                       : 0);
     if (code == DT_UNKNOWN_GROUP && !client_result_is_hidden_outage (self->result)) {
         code = s_fail_lost (self, part->path, "has been in a group that no node knows");
     }
@@ -322,7 +334,8 @@ static int s_add_part (s_diff_t *self, const s_part_t *part, uint32_t first_grou
     }
     const bool is_uncertain =
         self->result && dt_result_reason (self->result) == DT_REASON_FOREIGN_INDEX;
-    if (!hooks || part->path.bytes == self->path.bytes || (hooks->is_exact && is_uncertain)) {
+    if (!hooks->left_out || part->path.bytes == self->path.bytes ||
+        (hooks->is_exact && is_uncertain)) {
         return code;
     }
     hooks->left_out (hooks->user, part->path, code,
@@ -376,7 +389,12 @@ static int s_ask_one_group (s_diff_t *self)
 static int s_diff (s_diff_t *self)
 {
     if (!client_route_crosses (self->client, &self->options)) {
-        return s_ask_one_group (self);
+        int64_t began_ms = 0;
+        int code;
+        do {
+            code = s_ask_one_group (self);
+        } while (client_past_waits (self->client, &self->options, &began_ms, &self->result));
+        return code == DT_SUCCESS && self->hooks.take_reply ? s_take (self) : code;
     }
     dt_bytes_t *after = &self->range.after;
     if (after->bytes > 0 && *(const char *) after->data == *OPEN_END) {
@@ -384,7 +402,7 @@ static int s_diff (s_diff_t *self)
         self->range.to_index = 0;
     }
     int code = s_send (self, &(s_part_t){self->path, self->options.group, dt_text ("")},
-                       self->hooks ? 1 : 0);
+                       self->hooks.margin_ms ? 1 : 0);
     const int taken = code ? code : s_take (self);
     if (self->referrals.bytes == 0) {
         return code; // The caller gets the group's own reply.
@@ -423,7 +441,7 @@ int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *rang
         return client_return_failure (client_refuse (DT_INVALID, CLIENT_NO_BYTES), NULL, result_p);
     }
     const s_diff_t diff = {self, path, *range, options ? *options : (dt_call_options_t){0},
-                           .hooks = hooks};
+                           .hooks = hooks ? *hooks : (client_diff_hooks_t){0}};
     dt_result_t *result = NULL;
     dt_buffer_t before = {0};
     bool is_steady = false;
@@ -432,7 +450,7 @@ int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *rang
         dt_buffer_t seen = {0};
         code = s_read_page (diff, &seen, &result);
         is_steady =
-            seen.bytes == 0 || (hooks && hooks->is_exact) ||
+            seen.bytes == 0 || diff.hooks.is_exact || diff.hooks.take_reply ||
             (seen.bytes == before.bytes && memcmp (seen.data, before.data, seen.bytes) == 0);
         dt_buffer_deinit (&before);
         before = seen;

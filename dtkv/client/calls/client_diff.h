@@ -15,9 +15,9 @@ typedef struct {
     // Fail instead of leaving a subtree out because the order of its writes is uncertain. The caller checks
     // that the present has not changed meanwhile.
     bool is_exact;
-    // If this is set, each group is asked for the secret marks of the past instead (PROTOCOL.md). This gets
-    // their replies, and only the cursor of the merged page has a meaning.
-    void (*marks) (void *user, const dt_result_t *reply);
+    // Set this if the flags ask for other items: secret marks, or each write (PROTOCOL.md). It gets the
+    // groups' replies, and only the cursor of the merged page has a meaning.
+    void (*take_reply) (void *user, const dt_result_t *reply);
 } client_diff_hooks_t;
 
 // The message of a page that has succeeded, but is not of one moment.
@@ -25,7 +25,8 @@ typedef struct {
     "the subtree kept changing while its groups were read, so the diff may show only a part of a " \
     "transaction; give an end index"
 
-// dt_client_diff is this with NULL for `hooks`. A subtree that cannot be read then fails the call.
+// dt_client_diff is this with NULL for `hooks`. Without `left_out`, a subtree that cannot be read fails the
+// call. Without `margin_ms`, the clocks are taken to agree.
 int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,
                  const dt_call_options_t *options, const client_diff_hooks_t *hooks,
                  dt_result_t **result_p);

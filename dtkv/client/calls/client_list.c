@@ -23,6 +23,7 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_body.h"
 #include "dtkv/client/wire/client_cursor.h"
+#include "transport/protocol/protocol_past.h"
 #include "transport/protocol/protocol_types.h"
 
 // A listing waits so long for a mounted group, and half as long after each failure.
@@ -121,7 +122,7 @@ dt_list_t *dt_list_range_open (dt_client_t *client, dt_bytes_t path, const dt_ra
                                const dt_call_options_t *options)
 {
     dt_list_t *self = dt_list_open (client, path, range->items_max, options);
-    self->options.flags &= ~(uint32_t) DT_RECURSIVE;
+    self->options.flags &= ~(uint32_t) (protocol_past_is_marked (range->index) ? 0 : DT_RECURSIVE);
     self->ranged = true;
     self->is_joined = false;
     self->range = *range;
@@ -151,7 +152,7 @@ static int s_fetch_range (dt_list_t *self, dt_result_t **result_p)
 static bool s_enters_mounts (const dt_list_t *self)
 {
     return (self->options.flags & DT_RECURSIVE) && !(self->options.flags & DT_MOUNTS_ONLY) &&
-           client_route_crosses (self->client, &self->options) && !self->is_joined;
+           client_route_crosses (self->client, &self->options) && !self->is_joined && !self->ranged;
 }
 
 void client_list_join_groups (dt_list_t *self)

@@ -1,5 +1,9 @@
 // Requests about the past.
 
+#include "dtkv/client/calls/client_past.h"
+
+#include <time.h>
+
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_versions_parts.h"
 #include "dtkv/client/dt_client_past.h"
@@ -7,6 +11,36 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_cursor.h"
+
+enum { REPLAY_PATIENCE_MS = 60000, REPLAY_PAUSE_NS = 20000000 };
+
+void client_past_set_patience (dt_client_t *self, uint32_t patience_ms,
+                               void (*notice) (void))
+{
+    self->replay_patience_ms = patience_ms;
+    self->replay_notice = notice;
+}
+
+bool client_past_waits (dt_client_t *self, const dt_call_options_t *options, int64_t *began_ms,
+                        dt_result_t **result_p)
+{
+    if (dt_result_reason (*result_p) != DT_REASON_REPLAYING) {
+        return false;
+    }
+    const uint32_t patience_ms = self->replay_patience_ms         ? self->replay_patience_ms
+                                 : options && options->timeout_ms ? options->timeout_ms
+                                                                  : REPLAY_PATIENCE_MS;
+    if (*began_ms == 0 && self->replay_notice) {
+        self->replay_notice ();
+    }
+    *began_ms = *began_ms ? *began_ms : client_now_ms ();
+    if (client_now_ms () - *began_ms >= patience_ms) {
+        return false;
+    }
+    (void) nanosleep (&(struct timespec){.tv_nsec = REPLAY_PAUSE_NS}, NULL);
+    dt_result_free (result_p);
+    return true;
+}
 
 // [ path, index, flags ? ]
 int dt_client_get_at_async (dt_client_t *self, dt_bytes_t path, uint64_t index,
@@ -59,6 +93,26 @@ static dt_result_t *s_before_change (const dt_result_t *diff, dt_bytes_t path)
     return cursor.rc == 0 && is_of_path ? client_result_copy (&result) : NULL;
 }
 
+// Whether a node of the present, which a diff has not listed since, was there at the index. If it was
+// created later, it has gone again, which only a second look shows for a time.
+static bool s_was_there (dt_client_t *self, dt_bytes_t path, uint64_t index,
+                         const dt_call_options_t *options, const dt_result_t *present)
+{
+    dt_node_t node, again;
+    if (!dt_result_node (present, &node)) {
+        return false;
+    }
+    if (!protocol_past_is_marked (index)) {
+        return node.meta.modify_index <= index;
+    }
+    dt_result_t *result = NULL;
+    const bool has_stayed = dt_client_get (self, path, options, &result) == DT_SUCCESS &&
+                            dt_result_node (result, &again) &&
+                            again.meta.create_index == node.meta.create_index;
+    dt_result_free (&result);
+    return has_stayed;
+}
+
 // A group has no history of a key from before the key arrived, but a diff follows the key back. Returns
 // the result, or NULL if that does not help.
 static dt_result_t *s_get_before_move (dt_client_t *self, dt_bytes_t path, uint64_t index,
@@ -66,16 +120,19 @@ static dt_result_t *s_get_before_move (dt_client_t *self, dt_bytes_t path, uint6
 {
     const uint32_t flags = options.flags;
     dt_result_t *present = NULL, *diff = NULL, *found = NULL;
-    dt_node_t node;
     options.flags = flags | DT_META;
     const int code = dt_client_get (self, path, &options, &present);
-    const bool is_old = code == DT_NOT_FOUND || (code == DT_SUCCESS && dt_result_node (present, &node) &&
-                                                 node.meta.modify_index <= index);
     options.flags = (flags & DT_META) | (flags & DT_NO_VALUES ? DT_KEYS_ONLY : 0);
     const dt_diff_range_t range = {.from_index = index, .items_max = 1};
     if (dt_client_diff (self, path, &range, &options, &diff) == DT_SUCCESS) {
         found = s_before_change (diff, path);
-        found = !found && is_old ? client_result_copy (present) : found;
+        options.flags = DT_META;
+        if (!found && (code == DT_NOT_FOUND ||
+                       (code == DT_SUCCESS && s_was_there (self, path, index, &options, present)))) {
+            found = client_result_copy (present);
+        }
+    } else if (diff && protocol_past_is_marked (index)) {
+        found = client_result_copy (diff); // It says how far back the other group reaches.
     }
     dt_result_free (&present);
     dt_result_free (&diff);
@@ -125,10 +182,15 @@ int dt_client_get_at (dt_client_t *self, dt_bytes_t path, uint64_t index,
 {
     const dt_call_options_t given = options ? *options : (dt_call_options_t){0};
     dt_result_t *result = NULL;
-    int code = s_get_at (self, path, index, options, &result);
+    int64_t began_ms = 0;
+    int code;
+    do {
+        code = s_get_at (self, path, index, options, &result);
+    } while (client_past_waits (self, options, &began_ms, &result));
     const bool has_moved = code == DT_COMPACTED && dt_result_reason (result) == DT_REASON_BEFORE_MOVE;
     dt_result_t *found = has_moved ? s_get_before_move (self, path, index, given) : NULL;
-    if (!found && (code == DT_COMPACTED || code == DT_CLIENT_REQ_ERROR) && given.flags == 0) {
+    if (!found && (code == DT_COMPACTED || code == DT_CLIENT_REQ_ERROR) && given.flags == 0 &&
+        !protocol_past_is_marked (index)) {
         found = s_get_kept (self, path, index, &given);
     }
     if (found) {
@@ -157,7 +219,7 @@ int dt_client_diff_async (dt_client_t *self, dt_bytes_t path, const dt_diff_rang
         place = msgpack_put_array (place, range->after.bytes ? 6 : 5);
         place = client_put_bytes (place, path);
         place = msgpack_put_uint (place, range->from_index);
-        place = msgpack_put_uint (place, range->to_index);
+        place = msgpack_put_uint (place, client_past_end (range->from_index, range->to_index));
         place = msgpack_put_uint (place, client_flags (options));
         place = msgpack_put_uint (place, range->items_max);
         if (range->after.bytes) {

@@ -1,6 +1,8 @@
 // Range operations on the children of a directory.
 
+#include "dtkv/client/calls/client_past.h"
 #include "dtkv/client/calls/client_send.h"
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/wire/client_body.h"
@@ -36,6 +38,34 @@ int dt_client_range_list_async (dt_client_t *self, dt_bytes_t path, const dt_ran
                                 void *user)
 {
     return s_send (self, DT_OPERATION_RANGE_LIST, path, range, options, callback, user);
+}
+
+static int s_list (dt_client_t *self, dt_bytes_t path, const dt_range_t *range,
+                   const dt_call_options_t *options, dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, dt_client_range_list_async, path, range, options);
+}
+
+int dt_client_range_list (dt_client_t *self, dt_bytes_t path, const dt_range_t *range,
+                          const dt_call_options_t *options, dt_result_t **result_p)
+{
+    if (!range || !protocol_past_is_marked (range->index)) {
+        return s_list (self, path, range, options, result_p);
+    }
+    if (client_flags (options) & DT_RECURSIVE) {
+        return client_past_list (self, path, range, options, result_p);
+    }
+    dt_result_t *result = NULL;
+    int64_t began_ms = 0;
+    int code;
+    do {
+        code = s_list (self, path, range, options, &result);
+    } while (client_past_waits (self, options, &began_ms, &result));
+    if (dt_result_reason (result) == DT_REASON_BEFORE_MOVE) {
+        dt_result_free (&result);
+        code = client_past_list (self, path, range, options, &result);
+    }
+    return client_return_result (code, &result, result_p);
 }
 
 int dt_client_range_remove_async (dt_client_t *self, dt_bytes_t path, const dt_range_t *range,

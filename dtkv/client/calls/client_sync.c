@@ -246,12 +246,6 @@ int dt_client_lock_renew (dt_client_t *self, dt_bytes_t path, uint64_t token, ui
     WAIT_FOR (self, result_p, dt_client_lock_renew_async, path, token, lease_ms, options);
 }
 
-int dt_client_range_list (dt_client_t *self, dt_bytes_t path, const dt_range_t *range,
-                          const dt_call_options_t *options, dt_result_t **result_p)
-{
-    WAIT_FOR (self, result_p, dt_client_range_list_async, path, range, options);
-}
-
 int dt_client_range_remove (dt_client_t *self, dt_bytes_t path, const dt_range_t *range,
                             const dt_call_options_t *options, dt_result_t **result_p)
 {

@@ -6,6 +6,9 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_cursor.h"
+#include "transport/protocol/protocol_past.h"
+
+#define NO_MARKS "kept versions take only a plain index, not DT_AT_TIME or DT_AT_INDEX"
 
 // The last element says where the page begins. It is left out if it is empty.
 static int s_send_page (dt_client_t *self, dt_operation_t operation, const client_element_t *body,
@@ -71,6 +74,9 @@ int dt_client_versions_list (dt_client_t *self, dt_bytes_t path, const dt_call_o
 int dt_client_versions_log (dt_client_t *self, dt_bytes_t path, dt_versions_cursor_t cursor,
                             const dt_call_options_t *options, dt_result_t **result_p)
 {
+    if (protocol_past_is_marked (cursor.index)) {
+        return client_return_failure (client_refuse (DT_INVALID, NO_MARKS), NULL, result_p);
+    }
     const client_element_t body[] = {client_as_path (path), client_as_number (cursor.index),
                                      client_as_bytes (cursor.path)};
     dt_result_t *result = NULL;
@@ -84,6 +90,9 @@ int dt_client_versions_log (dt_client_t *self, dt_bytes_t path, dt_versions_curs
 int dt_client_versions_diff (dt_client_t *self, dt_bytes_t path, dt_versions_diff_t diff,
                              const dt_call_options_t *options, dt_result_t **result_p)
 {
+    if (protocol_past_is_marked (diff.index)) {
+        return client_return_failure (client_refuse (DT_INVALID, NO_MARKS), NULL, result_p);
+    }
     const client_element_t body[] = {client_as_path (path), client_as_number (diff.index),
                                      client_as_number (client_versions_mode (diff)),
                                      client_as_bytes (diff.after)};

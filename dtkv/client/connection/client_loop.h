@@ -417,6 +417,9 @@ int client_nearest_choose (client_loop_t *self, uint32_t node);
 // Ask a READY link for the members of every client's group.
 void client_members_ask (client_loop_t *self, uint32_t link);
 
+// The same for one group, which need not be a client's own.
+void client_members_ask_of (client_loop_t *self, uint32_t link, uint32_t group);
+
 // A client has joined: ask for the members of its group soon, unless another client has that group.
 void client_members_join (client_loop_t *self, const client_task_t *client);
 

@@ -17,7 +17,7 @@
 
 enum { ASK_AGAIN_MS = 30000, ANSWER_MS = 5000 };
 
-static void s_ask (client_loop_t *self, uint32_t number, uint32_t group)
+void client_members_ask_of (client_loop_t *self, uint32_t number, uint32_t group)
 {
     dt_buffer_t frame = {0};
     protocol_request_t request = {.id = (uint64_t) group << 32 | CLIENT_MEMBERS_ID,
@@ -47,7 +47,7 @@ void client_members_ask (client_loop_t *self, uint32_t number)
 {
     for (uint32_t i = 0; i < self->clients_end; i++) {
         if (self->clients[i] && s_is_first (self, self->clients[i], i)) {
-            s_ask (self, number, self->clients[i]->group);
+            client_members_ask_of (self, number, self->clients[i]->group);
         }
     }
     self->members_due_ms = self->now_ms + ASK_AGAIN_MS;

@@ -27,6 +27,7 @@
 enum {
     EXPLANATION_BYTES = 1024,
     ANSWER_MS = 100,
+    MEMBERS_MS = 20,    // A node gets so long to name the members of a group.
     OVERTIME_MS = 2000, // Each attempt at a write whose outcome is needed gets at least this long.
     PAUSED_MS = 500,    // A timer that is this late shows that the process has not been running.
 };
@@ -368,6 +369,24 @@ static int64_t s_busy_ms (dt_client_t *self, client_slot_t *slot, const dt_resul
     return pause_ms;
 }
 
+// Replicas keep different pasts. Send a request to each known node in turn, and leave its lane at the one
+// that answers, for the next page. False if all have been asked.
+static bool s_ask_next_replica (dt_client_t *self, uint32_t number, uint32_t link)
+{
+    client_slot_t *slot = &self->slots[number];
+    const client_key_t *key = &s_frame (slot)->key;
+    const uint32_t next = slot->strangers;
+    if (next >= self->loop->link_count || next == CLIENT_LINKS_MAX - 1) {
+        return false;
+    }
+    if (next == 0) {
+        client_members_ask_of (self->loop, link, key->group);
+    }
+    slot->strangers++;
+    client_link_prefer (self, key, next);
+    return client_retry (self, number, next == 0 ? MEMBERS_MS : 0);
+}
+
 void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, uint32_t link)
 {
     client_slot_t *slot = &self->slots[number];
@@ -434,7 +453,16 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
         }
         delay_ms = client_backoff_ms (self, slot);
         break;
+    case DT_COMPACTED:
+        if (dt_result_reason (result) == DT_REASON_BEFORE_PAST &&
+            s_ask_next_replica (self, number, link)) {
+            return;
+        }
+        break;
     case DT_BUSY:
+        if (dt_result_reason (result) == DT_REASON_REPLAYING) {
+            break; // The caller decides how long to wait (client_past.h).
+        }
         // Opening the client may time out while its request for a session is still being retried.
         if ((slot->flags & SLOT_INTERNAL) && self->session.state == SESSION_OPENING) {
             client_note_no_session (self, DT_BUSY, result);

@@ -81,7 +81,8 @@ typedef struct {
     uint8_t flags;          // SLOT_...
     uint8_t timeout_offset; // of the time limit in the request
     uint8_t attempts : 3;   // ended without result; stops at CLIENT_ATTEMPTS_MAX
-    uint8_t strangers : 5;  // answered that they neither have the group nor know who has it
+    uint8_t strangers : 5;  // answered that they neither have the group nor know who has it; or that
+                            // their past is too short
 } client_slot_t;
 
 // A list of free slots.
@@ -239,6 +240,10 @@ struct dt_client {
     _Atomic (bool) has_mounts;             // some are remembered
     _Atomic (uint32_t) read_at;            // of dt_client_read_at
     _Atomic (uint32_t) pinned;             // client_pin
+
+    // Of client_past_set_patience.
+    uint32_t replay_patience_ms;
+    void (*replay_notice) (void);
 
     // Of the client's own group, and of those that subtrees live in: a list that only grows.
     client_session_t session;

@@ -8,9 +8,10 @@
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/tree/document_clocks.h"
 #include "dtkv/service/tree/document_order.h"
+#include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_secrets.h"
 
-enum { S_PAGE_ITEMS = 1000, S_USE_KEPT = -1 };
+enum { S_PAGE_ITEMS = 1000, S_REPLAYED_PAGE_ITEMS = 10000, S_USE_KEPT = -1 };
 
 #define S_KEPT_NOTE                                                                                \
     "so this compares kept versions, which leave out temporary keys, locks and topics"
@@ -105,9 +106,12 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->path;
     const dt_call_options_t options = caller->options (caller, self->flags);
-    const client_diff_hooks_t hooks = {s_margin_ms, s_leave_out, self,
-                                       .is_exact = self->reach->is_exact};
+    // A time needs no margin, because no write has to be ordered against another group's.
+    const client_diff_hooks_t hooks = {protocol_past_time_ms (range->from_index) ? NULL
+                                                                                 : s_margin_ms,
+                                       s_leave_out, self, .is_exact = self->reach->is_exact};
     dt_result_t *previous = *result_p;
+    const bool is_marked = protocol_past_is_marked (range->from_index);
     const bool is_backwards =
         self->may_use_kept && range->to_index && range->to_index < range->from_index;
     const int code = is_backwards
@@ -130,6 +134,9 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
     if (is_backwards) {
         return service_refuse (caller, SERVICE_BAD_RANGE, DOCUMENT_BACKWARDS);
     }
+    if (code == DT_CLIENT_REQ_ERROR && is_marked) {
+        return document_past_refuse (caller);
+    }
     if (code == DT_CLIENT_REQ_ERROR && range->to_index) {
         return service_refuse (caller, SERVICE_BAD_RANGE, "index %" PRIu64 " is in the future",
                                range->to_index);
@@ -143,7 +150,7 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
         return document_clocks_fail (caller, path, code, *result_p, self->apart_ms);
     }
     const uint64_t index = (*result_p)->index;
-    if (range->from_index > index) {
+    if (range->from_index > index && !is_marked) {
         return service_refuse (caller, SERVICE_INVALID,
                                "index %" PRIu64 " is in the future; the group is at index %" PRIu64,
                                range->from_index, index);
@@ -159,7 +166,8 @@ static int s_each (s_reading_t self, dt_diff_range_t *range, document_diff_fn *e
     dt_result_t *result = NULL;
     dt_iterator_t items;
     int rc;
-    range->items_max = S_PAGE_ITEMS;
+    range->items_max =
+        protocol_past_is_marked (range->from_index) ? S_REPLAYED_PAGE_ITEMS : S_PAGE_ITEMS;
     self.clocks.caller = self.caller;
     do {
         rc = s_page (&self, range, &result, &items);
@@ -313,7 +321,9 @@ static int s_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t fla
                          dt_diff_range_t *range, document_reach_t *reach, document_diff_fn *each,
                          void *user)
 {
-    int rc = s_each ((s_reading_t){caller, path, flags, true, .reach = reach}, range, each, user);
+    const bool may_use_kept = !protocol_past_is_marked (range->from_index);
+    int rc = s_each ((s_reading_t){caller, path, flags, may_use_kept, .reach = reach}, range, each,
+                     user);
     if (rc != S_USE_KEPT) {
         return rc;
     }
@@ -363,12 +373,24 @@ int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_
                               dt_diff_range_t *range, document_reach_t *reach,
                               document_diff_fn *each, void *user)
 {
+    if (range->to_index < range->from_index && protocol_past_time_ms (range->to_index)) {
+        return service_refuse (caller, SERVICE_BAD_RANGE, "the second time is before the first");
+    }
+    int rc = document_past_choose (caller, path, DOCUMENT_PAST_DIFF, &range->from_index,
+                                   &range->to_index);
+    if (rc != 0) {
+        return rc;
+    }
+    if (range->to_index < range->from_index && range->to_index >= PROTOCOL_PAST_INDEX &&
+        range->from_index < PROTOCOL_PAST_TIME) {
+        return service_refuse (caller, SERVICE_BAD_RANGE, DOCUMENT_BACKWARDS);
+    }
     s_masking_t masking = {{.lookup.caller = caller, .top = path},
                            range->from_index,
                            each,
                            user,
                            range->to_index != 0};
-    const int rc = s_each_known (caller, path, flags, range, reach, s_mask, &masking);
+    rc = s_each_known (caller, path, flags, range, reach, s_mask, &masking);
     document_secrets_deinit (&masking.secrets);
     return rc;
 }

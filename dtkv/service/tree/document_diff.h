@@ -29,7 +29,7 @@ int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flag
 // The same, but if the history does not reach back that far and the range ends at the present, read the
 // kept versions instead, with a note. Their old nodes have no metadata. The versions of a divided subtree
 // help with any range, because its log has the indexes of several groups, which do not ascend.
-// This is for showing, so secret values are masked.
+// This is for showing, so secret values are masked. The ends may be times, as in document_past.h.
 int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
                               dt_diff_range_t *range, document_reach_t *reach,
                               document_diff_fn *each, void *user);

@@ -4,7 +4,7 @@
 // makes the whole fail.
 //
 // The kept versions are asked first, and then the history. A patch takes the place of the transaction
-// if there is a message, or if the revert is too large for a transaction.
+// if there is a message, or if the revert is too large for a transaction. A revert in parts is several.
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -16,6 +16,7 @@
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_etcd_users.h"
 #include "dtkv/service/tree/document_log.h"
+#include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_secrets.h"
 
@@ -183,7 +184,14 @@ static int s_admit (void *user, const dt_diff_item_t *item)
         (self->seen > room->count_max || self->seen_bytes > room->bytes_max)) {
         return service_refuse (
             self->caller, SERVICE_TOO_BIG,
-            "the differences have more than %s; revert smaller subtrees one by one", room->text);
+            "the differences have more than %s; revert smaller subtrees one by one, or use dtctl "
+            "revert --in-parts",
+            room->text);
+    }
+    self->write_bytes += item->path.bytes - self->options.path.bytes + item->before.value.bytes;
+    if (!self->options.is_in_parts && (self->count > DT_PATCH_ITEMS_MAX ||
+                                       self->write_bytes > self->caller->limits.frame_bytes_max)) {
+        return document_revert_refuse_size (self->caller);
     }
     const int rc =
         service_reserve (self->caller, document_entries_cost (self->seen, self->seen_bytes) +
@@ -331,8 +339,10 @@ static int s_collect (document_revert_t *self)
                                .is_undo = self->options.is_undo,
                                .merges_types = !document_is_types (path)};
     s_restart (self, true);
-    int rc =
-        document_diff_each_kept (self->caller, path, diff, self->options.skips_lost, s_admit, self);
+    int rc = protocol_past_is_marked (diff.index)
+                 ? DOCUMENT_NONE_KEPT
+                 : document_diff_each_kept (self->caller, path, diff, self->options.skips_lost,
+                                            s_admit, self);
     const bool keeps_versions = rc != DOCUMENT_NONE_KEPT;
     if (rc == DOCUMENT_SKIP_LOST) {
         diff.reports_lost = true;
@@ -358,7 +368,7 @@ static int s_collect (document_revert_t *self)
 
 uint64_t document_revert_fingerprint (const document_revert_t *self)
 {
-    uint64_t hash = 0;
+    uint64_t hash = protocol_past_time_ms (self->options.index); // `20m ago` changes by itself.
     for (size_t i = 0; i < self->count; i++) {
         const document_revert_change_t *change = &self->changes[i];
         hash += dt_hash64 (change->path.data, change->path.bytes, change->modify_index);
@@ -436,28 +446,20 @@ static int s_place_undo (document_revert_t *self)
                : s_find_stamp (self, document_directory (document_prefix (path)), &is_found);
 }
 
-// Without versions, a large revert might not be reversible itself, so it must bring something back.
-static bool s_may_patch (const document_revert_t *self)
-{
-    for (size_t i = 0; !self->keeps_versions && i < self->count; i++) {
-        if (self->changes[i].present.kind == DT_STATE_ABSENT) {
-            return true;
-        }
-    }
-    return self->keeps_versions;
-}
-
 int document_revert_plan (document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->options.path;
-    const int failure = self->options.is_undo ? s_place_undo (self) : 0;
+    const int failure =
+        self->options.is_undo
+            ? s_place_undo (self)
+            : document_past_choose (caller, path, DOCUMENT_PAST_DIFF, &self->options.index, NULL);
     if (failure != 0) {
         return failure;
     }
-    if (self->patch.message.bytes == 0) {
+    if (self->patch.message.bytes == 0 && !self->options.is_in_parts) {
         const int rc = s_collect_at_once (self);
-        if (rc != 0 || self->steps <= caller->limits.batch_items_max || !s_may_patch (self)) {
+        if (rc != 0 || self->steps <= caller->limits.batch_items_max) {
             return rc;
         }
     }

@@ -11,7 +11,9 @@ typedef struct document_revert document_revert_t;
 typedef struct {
     dt_bytes_t path;    // Borrowed for the life of the revert.
     dt_bytes_t message; // Likewise. It may be empty.
-    uint64_t index;
+    uint64_t index;     // Or DT_AT_TIME, unless this is an undo.
+    bool
+        is_in_parts; // Make as many writes as it takes, without checking that the subtree is unchanged.
     bool is_undo;       // Take back only the write at the index.
     bool skips_lost;    // Leave keys as they are if their versions are gone, instead of refusing.
     bool removes_moved; // An undo removes what the write moved in, instead of moving it back.

@@ -34,6 +34,7 @@ struct document_revert {
     uint64_t digest;
     uint64_t stamp; // Of the write to undo, if that is not its index (client_version_next).
     size_t seen, seen_bytes; // The differences that were read, and their paths and values.
+    size_t write_bytes;      // The least that taking them back must write.
     document_revert_change_t *changes;
     size_t count, capacity;
     size_t steps;        // conditions and operations of the transaction
@@ -135,6 +136,9 @@ int document_revert_check_path (const document_revert_t *self);
 // Get the next operation; *place begins at 0. The removals come first, and the deepest of them.
 bool document_revert_next_step (const document_revert_t *self, size_t *place,
                                 document_step_t *step);
+
+// Report that the revert does not fit one write.
+int document_revert_refuse_size (service_caller_t *caller);
 
 // Report that another write came in between.
 int document_revert_refuse_changed (service_caller_t *caller);

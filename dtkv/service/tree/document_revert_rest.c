@@ -5,6 +5,7 @@
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_revert_parts.h"
+#include "transport/protocol/protocol_past.h"
 
 enum { NAMES_MAX = 10 };
 
@@ -185,7 +186,7 @@ bool document_revert_say_rest (const document_revert_t *self)
             (int) self->recreated.names.bytes, (const char *) self->recreated.names.data,
             self->recreated.count > NAMES_MAX ? ", ..." : "");
     }
-    if (s_goes_by_time (self)) {
+    if (!protocol_past_time_ms (self->options.index) && s_goes_by_time (self)) {
         caller->note (caller, "mounted subtrees go back to the time of the last write up to that "
                               "index; if it is from a read or a watch, that may be before what "
                               "it showed");

@@ -18,6 +18,14 @@ int document_revert_refuse_changed (service_caller_t *caller)
         "the subtree changed while revert was running, so nothing was done; try again");
 }
 
+int document_revert_refuse_size (service_caller_t *caller)
+{
+    return service_refuse (caller, SERVICE_TOO_BIG,
+                           "nothing was written, because one write can change at most %d keys or "
+                           "%" PRIu64 " MiB; dtctl revert --in-parts makes several writes instead",
+                           DT_PATCH_ITEMS_MAX, caller->limits.frame_bytes_max >> 20);
+}
+
 static dt_txn_t *s_build (const document_revert_t *self)
 {
     dt_txn_t *txn = dt_txn_new ();
@@ -71,30 +79,20 @@ static int s_send_transaction (const document_revert_t *self, uint64_t *index)
     return rc;
 }
 
-static int s_send_patch (const document_revert_t *self, uint64_t *index)
+// Send one patch, whose items point into the changes.
+static int s_send_items (const document_revert_t *self, const dt_patch_t *patch, uint64_t *index)
 {
-    static const dt_patch_action_t actions[] = {[DT_STATE_ABSENT] = DT_PATCH_REMOVE,
-                                                [DT_STATE_KEY] = DT_PATCH_PUT,
-                                                [DT_STATE_DIRECTORY] = DT_PATCH_MKDIR};
     service_caller_t *caller = self->caller;
     dt_bytes_t path = self->top;
-    dt_patch_t patch = self->patch;
-    dt_patch_item_t *items = dt_malloc (2 * self->count * sizeof *items);
-    patch.items = items;
-    document_step_t step;
-    for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
-        const size_t skipped = path.bytes + (path.bytes > 0 && step.path.bytes > path.bytes);
-        items[patch.count++] = (dt_patch_item_t){
-            actions[step.after.kind],
-            dt_bytes ((const char *) step.path.data + skipped, step.path.bytes - skipped),
-            step.after.value};
-    }
+    const dt_call_options_t options = caller->write_options (caller);
     dt_result_t *result;
     const int code =
-        document_send_patch (caller, path, &patch, self->spans_groups, self->digest, &result);
+        patch->if_unchanged
+            ? document_send_patch (caller, path, patch, self->spans_groups, self->digest, &result)
+            : dt_client_patch (caller->client, path, patch, &options, &result);
     size_t failed;
-    if (result && dt_result_patch_failed (result, &failed) && failed < patch.count) {
-        const dt_bytes_t name = items[failed].path;
+    if (result && dt_result_patch_failed (result, &failed) && failed < patch->count) {
+        const dt_bytes_t name = patch->items[failed].path;
         const size_t skipped = path.bytes + (path.bytes > 0 && name.bytes > 0);
         path = dt_bytes ((const char *) name.data - skipped, skipped + name.bytes);
     }
@@ -106,6 +104,51 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
                                                : caller->fail (caller, path, code, result);
     }
     dt_result_free (&result);
+    return rc;
+}
+
+// Each part is short enough not to hold up the group's other clients.
+static int s_send_parts (const document_revert_t *self, const dt_patch_t *whole, uint64_t *index)
+{
+    enum { PART_ITEMS = 5000, PART_BYTES = 512 * 1024 };
+    dt_patch_t part = {.items = whole->items, .message = whole->message};
+    size_t bytes = 0;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < whole->count; i++) {
+        bytes += whole->items[i].path.bytes + whole->items[i].value.bytes;
+        if (++part.count == PART_ITEMS || bytes >= PART_BYTES || i + 1 == whole->count) {
+            rc = s_send_items (self, &part, index);
+            part.items += part.count;
+            part.count = bytes = 0;
+        }
+    }
+    if (rc != 0 && *index != 0) {
+        self->caller->note (
+            self->caller,
+            "only some parts were written; to finish, revert to the same moment again");
+    }
+    return rc;
+}
+
+static int s_send_patch (const document_revert_t *self, uint64_t *index)
+{
+    static const dt_patch_action_t actions[] = {[DT_STATE_ABSENT] = DT_PATCH_REMOVE,
+                                                [DT_STATE_KEY] = DT_PATCH_PUT,
+                                                [DT_STATE_DIRECTORY] = DT_PATCH_MKDIR};
+    const dt_bytes_t path = self->top;
+    dt_patch_t patch = self->patch;
+    dt_patch_item_t *items = dt_malloc (2 * self->count * sizeof *items);
+    patch.items = items;
+    document_step_t step;
+    for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
+        const size_t skipped = path.bytes + (path.bytes > 0 && step.path.bytes > path.bytes);
+        items[patch.count++] = (dt_patch_item_t){
+            actions[step.after.kind],
+            dt_bytes ((const char *) step.path.data + skipped, step.path.bytes - skipped),
+            step.after.value};
+    }
+    const int rc = self->options.is_in_parts ? s_send_parts (self, &patch, index)
+                                             : s_send_items (self, &patch, index);
     free (items);
     return rc;
 }
@@ -186,19 +229,12 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
         caller->note (caller, "there is nothing to undo at this path and index");
         return 0;
     }
-    if (!self->patch.if_unchanged && self->steps > caller->limits.batch_items_max) {
-        return service_refuse (
-            caller, SERVICE_TOO_BIG,
-            "%zu keys differ; reverting them needs %zu operations, but the node allows %" PRIu64
-            " in one transaction; revert smaller subtrees one by one",
-            self->count, self->steps, caller->limits.batch_items_max);
-    }
     if (self->count == 0 || is_dry_run) {
         return 0;
     }
     json_t *marks = s_find_former_marks (self);
     rc = self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
-    if (rc == 0) {
+    if (*index != 0) {
         s_restore_marks (self, marks);
     }
     json_decref (marks);

@@ -8,6 +8,7 @@
 #include "dtkv/config/config_cost.h"
 #include "dtkv/config/config_repeats.h"
 #include "dtkv/service/service_retry.h"
+#include "transport/protocol/protocol_past.h"
 
 #define SELF dt_text (PROTOCOL_TYPES_SELF)
 
@@ -56,7 +57,7 @@ static bool s_is_marked (document_secrets_t *self, dt_bytes_t path, bool is_gone
                                  &traits) ||
            protocol_traits_marks (traits) & PROTOCOL_MARK_SECRET ||
            (document_map_get (self->marked, path) &&
-            (is_gone ||
+            (is_gone || protocol_past_is_marked (self->since) ||
              (name.bytes == 0 && document_map_get (self->removed, document_directory (path)))));
 }
 
@@ -535,12 +536,13 @@ static bool s_ask_for_marks (document_secrets_t *self, dt_bytes_t path)
 {
     service_caller_t *caller = self->lookup.caller;
     s_asking_t asking = {.secrets = self};
-    const client_diff_hooks_t hooks = {s_no_margin, s_leave_out, &asking, .marks = s_take_marks};
+    const client_diff_hooks_t hooks = {s_no_margin, s_leave_out, &asking,
+                                       .take_reply = s_take_marks};
     dt_diff_range_t range = {.from_index = self->since};
     dt_result_t *result = NULL;
     bool is_known;
     do {
-        const dt_call_options_t options = caller->options (caller, 0);
+        const dt_call_options_t options = caller->options (caller, DT_PREVIOUS | DT_NO_VALUES);
         dt_result_t *previous = result;
         dt_iterator_t items;
         is_known = client_diff (caller->client, path, &range, &options, &hooks, &result) == 0 &&
@@ -579,7 +581,7 @@ static bool s_is_kept (const document_secrets_t *self)
 // A watch over several groups does not say when it has reached the present in the mounted ones.
 void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, bool is_gone)
 {
-    if (!self->scouts || document_is_types (path) ||
+    if (!self->scouts || document_is_types (path) || protocol_past_is_marked (self->since) ||
         (s_is_kept (self) && (!is_gone || document_map_get (self->removed, path)))) {
         return;
     }
@@ -649,6 +651,21 @@ static void s_begin (document_secrets_t *self)
     }
 }
 
+// The retained past has no watches, but knows every mark that has been there since. An index cannot be
+// placed in a group above that of the view, so of those only the present marks count then.
+static void s_ask_retained_past (document_secrets_t *self)
+{
+    for (size_t i = 0; !self->has_asked && i < json_object_size (self->scouted); i++) {
+        const dt_bytes_t path = self->scouts[i].path;
+        const bool is_placed = protocol_past_time_ms (self->since) != 0 ||
+                               json_is_true (document_map_get (self->scouted, path));
+        if (is_placed && (document_is_types (path) || path.bytes == self->top.bytes)) {
+            self->is_blind |= !s_ask_for_marks (self, path);
+        }
+    }
+    self->has_asked = true;
+}
+
 void document_secrets_recall (document_secrets_t *self, uint64_t since)
 {
     if (self->lookup.caller->reveals) {
@@ -657,6 +674,10 @@ void document_secrets_recall (document_secrets_t *self, uint64_t since)
     if (!self->scouts) {
         s_begin (self);
         self->since = since;
+    }
+    if (protocol_past_is_marked (self->since)) {
+        s_ask_retained_past (self);
+        return;
     }
     const size_t count = json_object_size (self->scouted);
     for (document_log_t *scout = self->scouts; scout < self->scouts + count; scout++) {

@@ -3,6 +3,7 @@
 // A path is secret if it or a directory above it has the mark, or the same place in another item of a
 // list. In a view of the past it is also secret if it had the mark when it was removed or replaced, or if
 // it was renamed to or from a secret path. If no node says whether a path is secret, it counts as one.
+// In a view of the retained past (protocol_past.h), a path is secret if it has had the mark at any time since.
 
 #ifndef DOCUMENT_SECRETS_H
 #define DOCUMENT_SECRETS_H

@@ -9,7 +9,9 @@
 
 #include "base/dt_hash.h"
 #include "dtkv/client/calls/client_list.h"
+#include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_patch.h"
+#include "dtkv/client/dt_client_range.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_types.h"
 
@@ -20,6 +22,7 @@ typedef struct {
     service_caller_t *caller;
     dt_bytes_t path;
     bool for_patch;
+    uint64_t index;          // The marked index of the moment to read; 0 for the present.
     bool is_mixed;           // The pass has seen several indexes or groups.
     uint64_t child_versions; // Their sum.
     dt_buffer_t whole;       // For document_whole_path.
@@ -89,7 +92,9 @@ static int s_add_top (s_pass_t *self, dt_bytes_t name)
     const dt_bytes_t path = document_whole_path (&buffer, self->path, name);
     dt_result_t *result = NULL;
     dt_node_t node;
-    const int code = dt_client_get (self->caller->client, path, &options, &result);
+    const int code =
+        self->index ? dt_client_get_at (self->caller->client, path, self->index, &options, &result)
+                    : dt_client_get (self->caller->client, path, &options, &result);
     int rc = 0;
     if (code == DT_SUCCESS) {
         rc = dt_result_node (result, &node) ? s_add (self, name, &node)
@@ -130,7 +135,13 @@ static int s_add_item (s_pass_t *self, const dt_list_t *list, const dt_list_item
 static int s_list (s_pass_t *self)
 {
     const dt_call_options_t options = self->caller->options (self->caller, DT_RECURSIVE | DT_META);
-    dt_list_t *list = client_list_open (self->caller->client, self->path, 0, &options);
+    // The same keys are held twice while a listing of the past is put together.
+    const dt_range_t past = {.to_end = true,
+                             .index = self->index,
+                             .bytes_max = (uint32_t) (2 * self->caller->room->bytes_max)};
+    dt_list_t *list = self->index
+                          ? dt_list_range_open (self->caller->client, self->path, &past, &options)
+                          : client_list_open (self->caller->client, self->path, 0, &options);
     client_list_join_groups (list);
     dt_list_item_t item;
     uint64_t first_index = 0;
@@ -154,10 +165,10 @@ static int s_list (s_pass_t *self)
     return rc;
 }
 
-int document_stored_read (document_stored_t *self, service_caller_t *caller, dt_bytes_t path,
-                          bool for_patch)
+static int s_read (const s_pass_t fresh)
 {
-    const s_pass_t fresh = {.stored = self, .caller = caller, .path = path, .for_patch = for_patch};
+    document_stored_t *self = fresh.stored;
+    const dt_bytes_t path = fresh.path;
     if (path.bytes > 0 && *(const char *) path.data == '@') {
         return s_refuse (&fresh, dt_text (""), SERVICE_INVALID,
                          "begins with @, and cannot hold a document");
@@ -174,7 +185,7 @@ int document_stored_read (document_stored_t *self, service_caller_t *caller, dt_
             return rc;
         }
         const uint64_t seen = self->fingerprint + pass.child_versions;
-        if (for_patch || !pass.is_mixed || (i > 0 && seen == previous)) {
+        if (fresh.for_patch || !pass.is_mixed || (i > 0 && seen == previous)) {
             document_entries_sort (&self->entries);
             return 0;
         }
@@ -182,4 +193,16 @@ int document_stored_read (document_stored_t *self, service_caller_t *caller, dt_
     }
     return s_refuse (&fresh, dt_text (""), SERVICE_UNSTEADY,
                      "kept changing while it was read; try again, or choose a smaller subtree");
+}
+
+int document_stored_read (document_stored_t *self, service_caller_t *caller, dt_bytes_t path,
+                          bool for_patch)
+{
+    return s_read ((s_pass_t){self, caller, path, .for_patch = for_patch});
+}
+
+int document_stored_read_at (document_stored_t *self, service_caller_t *caller, dt_bytes_t path,
+                             uint64_t index)
+{
+    return s_read ((s_pass_t){self, caller, path, .index = index});
 }

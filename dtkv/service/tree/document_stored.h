@@ -22,6 +22,10 @@ typedef struct {
 int document_stored_read (document_stored_t *self, service_caller_t *caller, dt_bytes_t path,
                           bool for_patch);
 
+// The same at a marked index (document_past.h), or in the present for 0.
+int document_stored_read_at (document_stored_t *self, service_caller_t *caller, dt_bytes_t path,
+                             uint64_t index);
+
 // Replace the buffer's content with a whole path, and return that. A zero follows it.
 dt_bytes_t document_whole_path (dt_buffer_t *buffer, dt_bytes_t top, dt_bytes_t relative);
 
