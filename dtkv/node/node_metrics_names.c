@@ -195,6 +195,10 @@ static const struct {
     {"group_history_full",
      "1 if the history starts where it does because of its size limit, not a compaction."},
     {"group_history_saved", "1 if the history is saved with snapshots and survives a restart."},
+    {"group_past_from_timestamp_seconds",
+     "Earliest time to which this replica can go back. The series is absent if it keeps no past."},
+    {"group_past_bytes",
+     "Disk space used by the log and snapshots that are kept only for the past."},
     // A group: its topics.
     {"group_topics", "Number of topics."},
     {"group_topic_messages", "Messages that the group's topics keep."},
@@ -269,6 +273,7 @@ static const metrics_item_t s_items[] = {
     {"repairs", "group_repairs_total", 1, false, false},
     {"snapshot_taken_ms", "group_snapshot_timestamp_seconds", 1e-3, false, true},
     {"backup_taken_ms", "group_backup_timestamp_seconds", 1e-3, false, true},
+    {"past_from_ms", "group_past_from_timestamp_seconds", 1e-3, false, true},
     {"history_age_ms", "group_history_age_seconds", 1e-3, false, false},
     {"quota_use_percent", "group_quota_use_ratio", 1e-2, false, false},
     {"broken_promises", "group_broken_promises_total", 1, false, false},

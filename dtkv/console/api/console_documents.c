@@ -4,6 +4,7 @@
 
 #include "dtkv/console/api/console_changes_json.h"
 #include "dtkv/console/api/console_file.h"
+#include "dtkv/console/api/console_moment.h"
 #include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_apply.h"
@@ -84,8 +85,9 @@ static void s_show (console_call_t *call, const document_stored_t *stored, confi
 
 static void s_get (console_call_t *call)
 {
-    static const char *const parameters[] = {"format", "profile",    "no_types",
-                                             "stale",  "max_age_ms", NULL};
+    static const char *const parameters[] = {"format",     "profile", "no_types", "stale",
+                                             "max_age_ms", "at",      NULL};
+    uint64_t at = 0;
     config_format_t format = CONFIG_FORMAT_JSON;
     config_options_t options = {0};
     console_caller_t caller = {0};
@@ -93,8 +95,9 @@ static void s_get (console_call_t *call)
     if (console_call_allows (call, parameters) && s_take_format (call, &format) &&
         s_take_profiles (call, &options) &&
         console_call_flag (call, "no_types", &options.no_types) &&
+        console_moment_at (call, DOCUMENT_PAST_SUBTREE, &at) &&
         console_caller_init (&caller, call) &&
-        document_stored_read (&stored, &caller.base, console_call_path (call), false) == 0) {
+        document_stored_read_at (&stored, &caller.base, console_call_path (call), at) == 0) {
         console_answer_index (call, stored.state_index);
         if (stored.entries.count == 0) {
             console_fail (call, DT_NOT_FOUND, NULL);

@@ -9,6 +9,7 @@
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_masks.h"
+#include "dtkv/console/api/console_moment.h"
 #include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_rewrite.h"
@@ -48,11 +49,13 @@ static void s_show_value (console_call_t *self, const dt_node_t *node)
 }
 
 // The page also learns whether a directory is secret.
-static void s_mask (console_call_t *self, const dt_node_t *node, bool reveals, json_t *shown)
+static void s_mask (console_call_t *self, const dt_node_t *node, uint64_t at, bool reveals,
+                    json_t *shown)
 {
     console_masks_t masks;
     dt_buffer_t prefix = {0};
     console_masks_init (&masks, self, console_call_is_from_page (self), reveals);
+    console_masks_recall (&masks, at);
     if (!console_is_directory (node)) {
         (void) console_mask (&masks, console_call_path (self), shown);
     } else if (masks.is_on &&
@@ -64,7 +67,8 @@ static void s_mask (console_call_t *self, const dt_node_t *node, bool reveals, j
     console_masks_deinit (&masks);
 }
 
-static void s_show (console_call_t *self, const dt_result_t *result, bool meta, bool reveals)
+static void s_show (console_call_t *self, const dt_result_t *result, uint64_t at, bool meta,
+                    bool reveals)
 {
     dt_node_t node;
     bool past = console_call_has (self, "at");
@@ -111,7 +115,7 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta, 
         }
         console_json_name_writer (shown, names);
         json_decref (names);
-        s_mask (self, &node, reveals, shown);
+        s_mask (self, &node, at, reveals, shown);
         console_answer_json (self, 200, shown);
     } else {
         s_show_value (self, &node);
@@ -134,8 +138,9 @@ static void s_get (console_call_t *self)
         console_list (self);
         return;
     }
+    const bool needs_meta = meta || self->condition.match || self->condition.none_match;
     if (!console_call_allows (self, parameters) || !console_call_flag (self, "reveal", &reveals) ||
-        !console_call_number (self, "at", UINT64_MAX, &at)) {
+        !console_moment_at (self, needs_meta ? DOCUMENT_PAST_NODE : DOCUMENT_PAST_VALUE, &at)) {
         return;
     }
     bool past = console_call_has (self, "at");
@@ -143,7 +148,6 @@ static void s_get (console_call_t *self)
     const dt_bytes_t path = console_call_path (self);
     int code = past ? dt_client_get_at (self->client, path, at, &options, console_reply (self))
                     : dt_client_get (self->client, path, &options, console_reply (self));
-    const bool needs_meta = meta || self->condition.match || self->condition.none_match;
     if (past && !needs_meta && (code == DT_COMPACTED || code == DT_CLIENT_REQ_ERROR)) {
         // In a sharded tree, kept versions may have the value.
         const dt_call_options_t plain = console_call_reading (self, 0);
@@ -151,7 +155,7 @@ static void s_get (console_call_t *self)
     }
     console_answer_index (self, self->result ? self->result->index : 0);
     if (dt_code_is_success (code)) {
-        s_show (self, self->result, meta, reveals);
+        s_show (self, self->result, at, meta, reveals);
     } else if (code == DT_CLIENT_REQ_ERROR && past) {
         console_refuse (self, 400, code, "the requested index is in the future");
     } else {

@@ -11,7 +11,9 @@
 #include "base/dt_text.h"
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/dt_client_range.h"
 #include "dtkv/console/api/console_masks.h"
+#include "dtkv/console/api/console_moment.h"
 #include "dtkv/console/api/console_names.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_stored.h"
@@ -22,6 +24,7 @@ enum {
     LOOKS_MAX = 100000,         // at names for one page, when few of them match
     VALUES_BYTES = 1024 * 1024, // A page ends when its values exceed this.
     PAGES_MAX = 8,              // of a megabyte each, when values are large and nobody wants them
+    PAST_BYTES = 16 << 20,      // A recursive listing of the past holds all that follows `after`.
 };
 
 // In `next`, this separates the last name from the listing's moment. No path has an empty name.
@@ -31,6 +34,7 @@ typedef struct {
     uint64_t limit;
     dt_buffer_t after;  // name behind which the page begins
     dt_buffer_t moment; // That the first page has shown (client_list.h).
+    uint64_t at;        // The moment of the past to show; 0 for the present.
     bool is_live;       // The console's page asks, which follows the changes by itself.
     dt_bytes_t match;   // empty: everything does
     bool finds;         // `match` is from the parameter find.
@@ -256,6 +260,37 @@ static bool s_split_after (console_call_t *self, s_query_t *query)
     return is_valid || console_invalid (self, "after must be a name, or the `next` of a page");
 }
 
+// The names after query->after, as they were at query->at. *from holds the lowest one.
+static dt_range_t s_past_range (const s_query_t *query, dt_buffer_t *from)
+{
+    dt_buffer_append (from, query->after.data, query->after.bytes);
+    dt_buffer_append (from, query->recursive ? "." : "", query->after.bytes > 0);
+    return (dt_range_t){dt_bytes (from->data, from->bytes), .to_end = true, .index = query->at,
+                        .items_max = (uint32_t) query->limit + 1, .bytes_max = PAST_BYTES};
+}
+
+static dt_list_t *s_open (console_call_t *self, const s_query_t *query,
+                          const dt_call_options_t *options)
+{
+    const dt_bytes_t path = console_call_path (self);
+    if (query->at) {
+        dt_buffer_t from = {0};
+        const dt_range_t range = s_past_range (query, &from);
+        dt_list_t *list = dt_list_range_open (self->client, path, &range, options);
+        dt_buffer_deinit (&from);
+        return list;
+    }
+    dt_list_t *list = client_list_open (
+        self->client, path, query->match.bytes > 0 ? ITEMS_MAX : (uint32_t) query->limit, options);
+    client_list_describe_mounts (list);
+    client_list_join_groups (list);
+    if (!query->is_live) {
+        client_list_keep_moment (list, dt_bytes (query->moment.data, query->moment.bytes));
+    }
+    client_list_slice (list, dt_bytes (query->after.data, query->after.bytes));
+    return list;
+}
+
 static void s_show_page (console_call_t *self, s_query_t *query)
 {
     s_page_t page = {.items = json_array (), .paths = dt_zalloc (query->limit, sizeof *page.paths)};
@@ -263,18 +298,12 @@ static void s_show_page (console_call_t *self, s_query_t *query)
     const dt_call_options_t options = console_call_reading (
         self, (s_fetches_later (query) || query->names ? DT_KEYS_ONLY : DT_META) |
                   (searches || query->recursive ? DT_RECURSIVE : 0u));
-    dt_list_t *list = client_list_open (self->client, console_call_path (self),
-                                        searches ? ITEMS_MAX : (uint32_t) query->limit, &options);
+    dt_list_t *list = s_open (self, query, &options);
     console_masks_init (&page.masks, self,
                         query->values && (searches || console_call_is_from_page (self)),
                         query->reveals);
-    client_list_describe_mounts (list);
-    client_list_join_groups (list);
-    if (!query->is_live) {
-        client_list_keep_moment (list, dt_bytes (query->moment.data, query->moment.bytes));
-    }
+    console_masks_recall (&page.masks, query->at);
     console_search_init (&query->search, query->match);
-    client_list_slice (list, dt_bytes (query->after.data, query->after.bytes));
     const bool is_read = s_fill (self, query, &page, list);
     page.index = client_list_index (list);
     page.unanswered = client_list_undescribed (list);
@@ -292,14 +321,17 @@ static void s_show_page (console_call_t *self, s_query_t *query)
     free (page.paths);
 }
 
-static void s_show_count (console_call_t *self, bool recursive)
+static void s_show_count (console_call_t *self, const s_query_t *query)
 {
     const dt_call_options_t options =
-        console_call_reading (self, DT_COUNT_ONLY | (recursive ? DT_RECURSIVE : 0u));
+        console_call_reading (self, DT_COUNT_ONLY | (query->recursive ? DT_RECURSIVE : 0u));
     dt_iterator_t items;
     uint64_t count;
-    int code = dt_client_list (self->client, console_call_path (self), NULL, &options,
-                               console_reply (self));
+    const dt_bytes_t path = console_call_path (self);
+    const dt_range_t past = {.to_end = true, .index = query->at, .bytes_max = PAST_BYTES};
+    int code =
+        query->at ? dt_client_range_list (self->client, path, &past, &options, console_reply (self))
+                  : dt_client_list (self->client, path, NULL, &options, console_reply (self));
     if (dt_code_is_success (code) && dt_result_list (self->result, &items, NULL, &count)) {
         console_answer_index (self, self->result->index);
         console_answer_json (self, 200, json_pack ("{s:I}", "count", (json_int_t) count));
@@ -308,12 +340,29 @@ static void s_show_count (console_call_t *self, bool recursive)
     }
 }
 
+// Returns false after answering.
+static bool s_take_at (console_call_t *self, s_query_t *query, bool numeric)
+{
+    if (!console_call_has (self, "at")) {
+        return true;
+    }
+    if (numeric || query->match.bytes > 0) {
+        return console_invalid (self,
+                                "the parameter at cannot be combined with numeric, find or match");
+    }
+    return console_moment_at (self,
+                              query->recursive ? DOCUMENT_PAST_SUBTREE : DOCUMENT_PAST_CHILDREN,
+                              &query->at) &&
+           (query->at != 0 || console_invalid (self, "at must be an index from 1 on, or a time")) &&
+           console_call_charge (self, 2 * (uint64_t) PAST_BYTES);
+}
+
 void console_list (console_call_t *self)
 {
     // A request with meta=false or types=false comes here too.
     static const char *const parameters[] = {
         "limit", "after",      "names", "values", "match",   "recursive", "count", "meta",
-        "stale", "max_age_ms", "types", "find",   "numeric", "reveal",    NULL};
+        "stale", "max_age_ms", "types", "find",   "numeric", "reveal",    "at",    NULL};
     s_query_t query = {.limit = ITEMS_PRESET, .is_live = console_call_is_from_page (self)};
     bool count, numeric;
     query.finds = console_call_has (self, "find");
@@ -325,7 +374,8 @@ void console_list (console_call_t *self)
         console_call_flag (self, "numeric", &numeric) &&
         console_call_number (self, "limit", ITEMS_MAX, &query.limit) &&
         console_call_place (self, "after", &query.after) && s_split_after (self, &query) &&
-        console_call_text (self, query.finds ? "find" : "match", &query.match)) {
+        console_call_text (self, query.finds ? "find" : "match", &query.match) &&
+        s_take_at (self, &query, numeric)) {
         query.limit = query.limit ? query.limit : 1;
         if (query.finds && console_call_has (self, "match")) {
             console_invalid (self, "give only one of find and match");
@@ -342,7 +392,7 @@ void console_list (console_call_t *self)
                                    dt_bytes (query.moment.data, query.moment.bytes), query.names,
                                    query.values, query.reveals);
         } else if (count) {
-            s_show_count (self, query.recursive);
+            s_show_count (self, &query);
         } else {
             s_show_page (self, &query);
         }

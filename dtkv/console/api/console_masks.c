@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "dtkv/console/api/console_topic_json.h"
+#include "transport/protocol/protocol_past.h"
 
 bool console_call_is_from_page (const console_call_t *call)
 {
@@ -24,6 +25,13 @@ void console_masks_init (console_masks_t *self, console_call_t *call, bool is_on
 void console_masks_deinit (console_masks_t *self)
 {
     document_secrets_deinit (&self->secrets);
+}
+
+void console_masks_recall (console_masks_t *self, uint64_t index)
+{
+    if (self->is_on && protocol_past_is_marked (index)) {
+        document_secrets_recall (&self->secrets, index);
+    }
 }
 
 json_t *console_mask (console_masks_t *self, dt_bytes_t path, json_t *node)

@@ -21,6 +21,9 @@ bool console_call_is_from_page (const console_call_t *call);
 void console_masks_init (console_masks_t *self, console_call_t *call, bool is_on, bool reveals);
 void console_masks_deinit (console_masks_t *self);
 
+// If an index is marked (protocol_past.h), also mask what has been secret since then.
+void console_masks_recall (console_masks_t *self, uint64_t index);
+
 // If the path is secret, give its JSON the field `secret` in place of `value`. Returns the JSON.
 json_t *console_mask (console_masks_t *self, dt_bytes_t path, json_t *node);
 

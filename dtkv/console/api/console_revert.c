@@ -5,6 +5,7 @@
 
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_changes_json.h"
+#include "dtkv/console/api/console_moment.h"
 #include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_apply.h"
@@ -60,6 +61,19 @@ static void s_carry_out (console_caller_t *caller, document_revert_t *revert, bo
     console_answer_json (caller->call, 200, answer);
 }
 
+static bool s_take_moment (console_call_t *call, uint64_t *index)
+{
+    if (!json_object_get (call->body, "index") == !json_object_get (call->body, "time")) {
+        return console_invalid (call, "revert needs either the field index or the field time");
+    }
+    if (!console_fields_number (call, "index", 0, PROTOCOL_PAST_INDEX - 1, index) ||
+        !console_moment_field (call, "time", index)) {
+        return false;
+    }
+    console_moment_answer (call, *index);
+    return true;
+}
+
 static void s_revert (console_call_t *call)
 {
     const bool is_undo = call->variant;
@@ -69,7 +83,8 @@ static void s_revert (console_call_t *call)
     dt_bytes_t expected = {0};
     console_caller_t caller = {0};
     if ((is_undo || console_call_names_target (call, true)) &&
-        console_fields_number (call, "index", is_undo ? 1 : 0, UINT64_MAX, &options.index) &&
+        (is_undo ? console_fields_number (call, "index", 1, UINT64_MAX, &options.index)
+                 : s_take_moment (call, &options.index)) &&
         console_fields_text (call, "message", &options.message) &&
         console_check_message (call, options.message) &&
         console_fields_text (call, "expect", &expected) &&
@@ -93,8 +108,8 @@ void console_log_post (console_call_t *call)
         {"revert",
          s_revert,
          false,
-         2,
-         {"do", "index", "message", "dry_run", "skip_lost", "reveal", "expect"}},
+         1,
+         {"do", "index", "time", "message", "dry_run", "skip_lost", "reveal", "expect"}},
         {"undo",
          s_revert,
          true,

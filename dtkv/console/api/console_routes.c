@@ -26,8 +26,8 @@ const console_route_t console_routes[] = {
                     "message", "expect", "keep_order", "reveal", "root"),
      PORT},
     {"POST", "/v1/check", console_check, CONSOLE_UNCONDITIONAL, NONE, PORT},
-    {"GET", "/v1/log/", console_log_get, CONSOLE_ANY, CONSOLE_NAMES ("limit", "before", "reveal"),
-     PORT},
+    {"GET", "/v1/log/", console_log_get, CONSOLE_ANY,
+     CONSOLE_NAMES ("limit", "before", "since", "until", "reach", "reveal"), PORT},
     {"POST", "/v1/log/", console_log_post, CONSOLE_UNCONDITIONAL, CONSOLE_NAMES ("root"), PORT},
 
     {"GET", "/v1/topics/", console_topics_get, CONSOLE_UNCONDITIONAL, NULL, PORT},

@@ -5,6 +5,7 @@ import { button, h, lines, stored, titled } from './dom.js';
 import { MASK, count, moment, parent, shown, typed } from './format.js';
 import { me, permitted } from './home.js';
 import { link } from './lists.js';
+import { showPast } from './past.js';
 import { isTypesKey } from './types.js';
 import { isMarker } from './write.js';
 import { namedWriter, writerLabel } from './writers.js';
@@ -216,5 +217,9 @@ export async function showChanges(path, signal) {
     missed,
     cut,
     list,
+    h('h2', {}, 'Earlier changes'),
+    permitted('read', path)
+      .slice(0, WATCHES_MAX)
+      .map((top) => [top !== path && h('h3', {}, stored(shown(top))), showPast(top)]),
   );
 }

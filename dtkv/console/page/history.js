@@ -9,7 +9,7 @@ import { write } from './write.js';
 
 /** @typedef {{ title: string, line: any, draw: () => any[] }} Version */
 
-/** @typedef {{ do: 'undo' | 'revert', index: number, skip_lost?: true, remove_moved?: true }} Request */
+/** @typedef {{ do: 'undo' | 'revert', index?: number, time?: string, skip_lost?: true, remove_moved?: true }} Request */
 
 /** The options that a refusal can name. Each gives something up, so only the user turns it on. */
 const WAYS_OUT = /** @type {const} */ ([
@@ -22,7 +22,7 @@ const WAYS_OUT = /** @type {const} */ ([
 ]);
 
 /** Who made a write or a version. @param {any} item */
-const writer = (item) =>
+export const writer = (item) =>
   item.writer_name ?? (Number(item.writer) > 0 && `client id ${item.writer}`);
 
 /** A button that opens the history again with its secret values. @param {() => void} close @param {() => unknown} reveal */
@@ -133,10 +133,12 @@ async function wayBack(path, request, message, done) {
     throw new Error(['This would change nothing.', ...plan.notes].join(' '));
   }
   const warning = plan.removed > 0 && moveWarning(request);
+  const index = `index ${count(request.index ?? 0)}`;
+  const state = request.time ? `at ${moment(Date.parse(request.time))}` : `after ${index}`;
   const [title, verb, said] =
     request.do === 'undo'
-      ? [`Undo the write at index ${count(request.index)}?`, 'Undo', 'Undone.']
-      : [`Revert to the state after index ${count(request.index)}?`, 'Revert', 'Reverted.'];
+      ? [`Undo the write at ${index}?`, 'Undo', 'Undone.']
+      : [`Revert to the state ${state}?`, 'Revert', 'Reverted.'];
   const content = [
     h('label', {}, 'Message for the log', message),
     warning && h('p.notice', {}, warning),
@@ -167,7 +169,7 @@ export async function bringBack(path, index) {
  * Go back, or show the refusal in `place`, with a button for the option that it names.
  * @param {HTMLElement} place @param {string} path @param {Request} request @param {() => unknown} done
  */
-async function tryGoingBack(place, path, request, done) {
+export async function tryGoingBack(place, path, request, done) {
   place.replaceChildren();
   try {
     await goBack(path, request, done);
@@ -370,7 +372,7 @@ export async function showHistory(path, done, restore, reveals = false) {
           {},
           'This directory keeps no versions. To keep them from now on, run ',
           command,
-          '. If it had another name, look in the History of that path.',
+          '. The Changes view shows its recent past in any case. If it had another name, look in the History of that path.',
         ),
       );
     }

@@ -49,10 +49,7 @@ paths:
       tags: [keys]
       summary: Read a key
       parameters:
-        - name: at
-          in: query
-          description: Read the value that the key had at this index.
-          schema: {type: integer, format: int64}
+        - {$ref: '#/components/parameters/at'}
         - name: meta
           in: query
           description: Return an item. This also works for a directory.
@@ -152,6 +149,7 @@ paths:
         - {$ref: '#/components/parameters/numeric'}
         - {$ref: '#/components/parameters/count'}
         - {$ref: '#/components/parameters/types'}
+        - {$ref: '#/components/parameters/at'}
         - {$ref: '#/components/parameters/stale'}
         - {$ref: '#/components/parameters/max_age_ms'}
       responses:
@@ -186,6 +184,7 @@ paths:
         - {$ref: '#/components/parameters/numeric'}
         - {$ref: '#/components/parameters/count'}
         - {$ref: '#/components/parameters/types'}
+        - {$ref: '#/components/parameters/at'}
         - {$ref: '#/components/parameters/stale'}
         - {$ref: '#/components/parameters/max_age_ms'}
       responses:
@@ -272,6 +271,7 @@ paths:
         - {$ref: '#/components/parameters/format'}
         - {$ref: '#/components/parameters/profile'}
         - {$ref: '#/components/parameters/no_types'}
+        - {$ref: '#/components/parameters/at'}
         - {$ref: '#/components/parameters/stale'}
         - {$ref: '#/components/parameters/max_age_ms'}
         - {$ref: '#/components/parameters/IfMatch'}
@@ -346,7 +346,7 @@ paths:
     get:
       operationId: getLog
       tags: [documents]
-      summary: List the writes that a subtree has kept, newest first
+      summary: List the writes of a subtree, newest first
       parameters:
         - {$ref: '#/components/parameters/reveal'}
         - {$ref: '#/components/parameters/limit'}
@@ -354,6 +354,18 @@ paths:
           in: query
           description: The `next` field of the previous page.
           schema: {type: integer, format: int64}
+        - name: since
+          in: query
+          description: List the writes after this time or index. The subtree need not keep versions.
+          schema: {type: string}
+        - name: until
+          in: query
+          description: With `since`, the time or index at which the log ends, such as `next_until` of the previous page.
+          schema: {type: string}
+        - name: reach
+          in: query
+          description: List no writes, but return `past_from_ms`.
+          schema: {type: boolean}
       responses:
         '200':
           description: One page of writes.
@@ -362,7 +374,7 @@ paths:
     post:
       operationId: revert
       tags: [documents]
-      summary: Take a subtree back to an index, or undo one write
+      summary: Take a subtree back to a time or an index, or undo one write
       parameters: [{$ref: '#/components/parameters/root'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LogAction'}}}}
       responses:
@@ -1179,6 +1191,11 @@ components:
       in: query
       description: Add each item as it was before the change.
       schema: {type: boolean}
+    at:
+      name: at
+      in: query
+      description: 'Read the state at this index, or at a time such as `2027-01-06T14:02:00Z` or `20m ago`. The header `Dongting-Moment` names the time that was used.'
+      schema: {oneOf: [{type: integer, format: int64}, {type: string}]}
     stale:
       name: stale
       in: query
@@ -1573,10 +1590,11 @@ components:
     Format: {type: string, enum: [json, jsonc, yaml, toml, env, properties, ini, plain-ini, php, mysql, systemd, consul, etcd]}
     LogAction:
       type: object
-      required: [do, index]
+      required: [do]
       properties:
         do: {type: string, enum: [revert, undo]}
         index: {type: integer, format: int64}
+        time: {type: string, description: 'For a revert, in place of `index`: a time such as `2027-01-06T14:02:00Z` or `20m ago`.'}
         message: {type: string}
         dry_run: {type: boolean}
         reveal: {type: boolean, description: Include the values that are marked as secret.}
@@ -1621,6 +1639,8 @@ components:
       properties:
         kept: {type: boolean, description: False if the path keeps no versions.}
         next: {type: integer, format: int64, nullable: true}
+        next_until: {type: string, nullable: true, description: 'With `since`: pass it as `until` for the older writes.'}
+        past_from_ms: {type: integer, format: int64, nullable: true, description: 'With `reach`: the earliest time that one replica of the path can answer for.'}
         items: {type: array, items: {$ref: '#/components/schemas/LogItem'}}
     LogItem:
       type: object

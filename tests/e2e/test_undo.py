@@ -1,0 +1,164 @@
+"""Reads and reverts by time, with dtctl and over HTTP, when only the retained log has the past."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import time
+from datetime import datetime, timezone
+
+import lib
+from helpers.console import JSON, Http
+from lib import Node, Workspace, check, check_equal
+
+SHOP = {"name": "shop", "db": {"port": 5432, "host": "db1", "password": "hunter2"}, "on": [True]}
+
+
+def now() -> str:
+    """A time that is in another millisecond than the writes before and after it."""
+    time.sleep(0.01)
+    moment = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    time.sleep(0.01)
+    return moment
+
+
+def open_shop(workspace: Workspace, node: Node) -> str:
+    node.ctl("apply", workspace.file("shop.json", json.dumps(SHOP)), "--to", "shop")
+    node.ctl("secret", "shop.db.password")
+    return now()
+
+
+def lose_history(node: Node, *directories: str) -> None:
+    for directory in directories:
+        node.ctl("batch", "-p", "-", stdin=f"put {directory}.filler {'x' * 30000}\n".encode() * 40)
+
+
+def exported(node: Node, *flags: str) -> str:
+    return json.dumps(json.loads(node.ctl("export", "shop", "--format", "json", *flags).out))
+
+
+def test_a_time_or_a_lost_index_is_read_and_reverted(workspace: Workspace) -> None:
+    node = workspace.node(history_bytes_max="128KiB")
+    then = open_shop(workspace, node)
+    index = str(node.ctl("put", "mark", "x", "-o", "json").record()["index"])
+    node.ctl("put", "shop.name", "bad")
+    node.ctl("put", "shop.new", "bad")
+    node.ctl("secret", "--off", "shop.db.password")
+    node.ctl("put", "shop.db.password", "hunter3")
+    node.ctl("rm", "-ry", "shop.on")
+    node.ctl("rm", "shop.db.port")
+    lose_history(node, "other")
+    node.restart()
+
+    for when in then, index:
+        check_equal(node.ctl("get", "--at", when, "shop.name").lines, ["shop"])
+        check_equal(
+            node.ctl("ls", "-k", "--at", when, "shop").lines, ["%types", "db", "name", "on"]
+        )
+        check("db.port\t5432" in node.ctl("ls", "-Rv", "--at", when, "shop").lines, "recursive")
+        check_equal(exported(node, "--at", when), json.dumps(SHOP))
+        for shown in node.ctl("diff", "shop", when), node.ctl("log", "shop", "--since", when):
+            check("~ shop.name\tshop\tbad" in shown.lines, shown.text)
+            check("~ shop.db.password\t(secret)\t(secret)" in shown.lines, shown.text)
+    node.ctl("export", "shop", workspace.path + "/copy", "--at", then)
+    check_equal(sorted(os.listdir(workspace.path + "/copy"))[1:], ["db", "name", "on"])
+    newest = node.ctl("log", "shop", "--since", "1h ago", "-n", "1")
+    check_equal(newest.lines[1:], ["- shop.db.port\t5432"])
+
+    in_tokyo = {**os.environ, "TZ": "JST-9"}
+    check("+09:00" in node.ctl("revert", "shop", then, env=in_tokyo).err, "the moment is printed")
+    check_equal(exported(node), json.dumps(SHOP))
+    node.ctl("put", "shop.db.password", "hunter4")
+    check("hunter" not in node.ctl("diff", "shop", now(), now()).text, "nothing has changed")
+    check(b"secret" in node.ctl("get", "shop.db.%types").out, "the mark is back")
+    node.ctl("revert", "shop", then, "--undo", code=2)
+
+
+def test_a_time_follows_moves_and_mount_points(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3", history_bytes_max="128KiB")
+    open_shop(workspace, node)
+    node.ctl("move-subtree", "shop.on", "--to", "3")
+    then = now()
+    node.ctl("put", "shop.db.host", "db2")
+    node.ctl("move-subtree", "shop.db", "--to", "2")
+    node.ctl("rm", "shop.db.port")
+    node.ctl("put", "shop.db.new", "x")
+    node.ctl("put", "shop.on.0", "false")
+    lose_history(node, "other", "shop.db")
+
+    check_equal(node.ctl("get", "--at", then, "shop.db.host").lines, ["db1"])
+    listed = node.ctl("ls", "-v", "--at", then, "shop.db", "--from", "h", "--reverse").lines
+    check_equal(listed, ["port\t5432", "password\thunter2", "host\tdb1"])
+    check_equal(exported(node, "--at", then), json.dumps(SHOP))
+    log = node.ctl("log", "shop", "--since", then, "-o", "json").records()
+    paths = [each["path"]["text"] for each in log if not re.search("filler|%", str(each["path"]))]
+    check_equal(paths, ["shop.on.0", "shop.db.new", "shop.db.port", "shop.db.host"])
+    node.ctl("revert", "shop", then)
+    check_equal(exported(node), json.dumps(SHOP))
+
+
+def test_other_replicas_are_asked_before_a_time_is_refused(workspace: Workspace) -> None:
+    cluster = lib.Cluster(workspace).start()
+    leader = cluster.nodes[cluster.leader()]
+    leader.restart(past_age="0")
+    cluster.ctl("put", "k", "old")
+    then = now()
+    cluster.ctl("put", "k", "new")
+    cluster.ctl("transfer-leader", str(leader.settings["node_id"]))
+    leader.ctl("snapshot", "take")
+    check("~ k\told\tnew" in leader.ctl("log", "k", "--since", then).lines, "from a follower")
+
+    for node in cluster.nodes.values():
+        node.restart(past_age="0")
+        cluster.leader()
+        node.ctl("snapshot", "take")
+    refusal = cluster.ctl("log", "k", "--since", then, code=1).err
+    earliest = re.findall(r"\d{4}-\S+Z", refusal)[-1]
+    check(earliest > then, refusal)
+    cluster.ctl("log", "k", "--since", earliest)
+    check(re.search(r"^past_from +\d{4}-.* ago\)$", leader.ctl("status").text, re.M), "status")
+
+
+def test_http_takes_a_time(workspace: Workspace) -> None:
+    node = workspace.node(console="tcp://127.0.0.1:*", history_bytes_max="128KiB")
+    http = Http(node)
+    then = open_shop(workspace, node)
+    for name in "db.password", "name", "new":
+        node.ctl("put", f"shop.{name}", "bad")
+        now()
+    lose_history(node, "other")
+
+    answer = http.get(f"/v1/keys/shop/name?at={then}")
+    check_equal((answer.body, answer.headers["Dongting-Moment"]), (b"shop", then))
+    check_equal(http.get("/v1/keys/shop/name?at=0s+ago").body, b"bad")
+    check_equal(http.error("GET", "/v1/keys/shop/name?at=00:00"), "400 INVALID")
+    check_equal(http.get(f"/v1/documents/shop?at={then}").json(), SHOP)
+    for query, count in ("", 4), ("&recursive", 10):
+        paths = [each["path"] for each in http.items(f"/v1/keys/shop/?at={then}&limit=2{query}")]
+        check_equal((len(paths), len(set(paths)), "shop/new" in paths), (count, count, False))
+
+    changes, until = [], ""
+    while until is not None:
+        page = http.get(f"/v1/log/shop?since={then}&limit=1{until and '&until=' + until}").json()
+        check_equal(len(page["items"]), 1)
+        changes += page["items"][0]["changes"]
+        until = page["next_until"]
+    check_equal([each["path"] for each in changes], ["shop/new", "shop/name", "shop/db/password"])
+    check(changes[-1]["secret"] and "hunter2" not in str(changes), "the secret is masked")
+    check(0 < http.get("/v1/log/shop?reach").json()["past_from_ms"] < time.time() * 1000, "reach")
+
+    def revert(**fields: object) -> tuple[int, dict[str, object]]:
+        body = json.dumps({"do": "revert", **fields}).encode()
+        answer = http.ask("POST", "/v1/log/shop", body, {"Content-Type": JSON})
+        return answer.status, answer.json()
+
+    token = revert(time=then, dry_run=True)[1]["token"]
+    check_equal(revert(time=now(), expect=token)[0], 412)
+    check_equal(revert(time=then, index=1)[0], 400)
+    check_equal(revert(time=then, expect=token)[0], 200)
+    check_equal(exported(node), json.dumps(SHOP))
+
+
+if __name__ == "__main__":
+    lib.main(globals())
