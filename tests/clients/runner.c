@@ -148,6 +148,7 @@ static const struct {
     {"close", call_close, NULL},
     {"get", NULL, call_get},
     {"get_at", NULL, call_get_at},
+    {"log", NULL, call_log},
     {"describe", NULL, call_describe},
     {"put", NULL, call_put},
     {"put_temp", NULL, call_put_temp},

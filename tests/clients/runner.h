@@ -97,6 +97,7 @@ int call_open (call_t *self);
 int call_close (call_t *self);
 int call_get (call_t *self, dt_bytes_t path);
 int call_get_at (call_t *self, dt_bytes_t path);
+int call_log (call_t *self, dt_bytes_t path);
 int call_describe (call_t *self, dt_bytes_t path);
 int call_put (call_t *self, dt_bytes_t path);
 int call_put_temp (call_t *self, dt_bytes_t path);

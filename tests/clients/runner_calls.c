@@ -4,7 +4,7 @@
 
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
-#include "dtkv/client/dt_client_past.h"
+#include "dtkv/client/dt_client_versions.h"
 #include "tests/clients/runner.h"
 
 enum { ITEMS_MAX = 10000 }; // of a batch
@@ -32,6 +32,28 @@ int call_get_at (call_t *self, dt_bytes_t path)
     const bool exists = !code && dt_result_node (result, &node);
     runner_give (self, "value", exists ? runner_value (&node) : json_null ());
     return runner_end (self, &result, code == DT_NOT_FOUND ? DT_SUCCESS : code);
+}
+
+static json_t *s_state (dt_state_t state)
+{
+    return state.kind == DT_STATE_KEY ? runner_text (state.value) : json_null ();
+}
+
+int call_log (call_t *self, dt_bytes_t path)
+{
+    const dt_diff_range_t range = {.from_index = runner_number (runner_argument (self, "at"))};
+    dt_result_t *result;
+    dt_iterator_t items;
+    const int code = dt_client_past_log (self->client, path, &range, &self->options, &result);
+    const bool is_read =
+        !code && dt_result_versions_log (result, &items, &(dt_versions_cursor_t){0});
+    json_t *changes = json_array ();
+    for (dt_version_t each; is_read && dt_version_next (&items, &each);) {
+        json_array_append_new (changes, json_pack ("[o, o, o]", runner_text (each.path),
+                                                   s_state (each.before), s_state (each.after)));
+    }
+    runner_give (self, "changes", changes);
+    return runner_end (self, &result, code);
 }
 
 int call_describe (call_t *self, dt_bytes_t path)

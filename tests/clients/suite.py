@@ -240,6 +240,10 @@ class Case:
             self._wait(step["wait"], step.get("answers", 0))
         elif "dtctl" in step:
             self.arena.ctl(*step["dtctl"])
+        elif "now" in step:  # No write shares its millisecond.
+            time.sleep(0.01)
+            self.kept[step["now"]] = str(1 << 62 | int(time.time() * 1000))
+            time.sleep(0.01)
         elif "host" in step:
             self.runner.names.answer(step["host"], step["addresses"], step.get("ms", 0))
         elif "key_file" in step:

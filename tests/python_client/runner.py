@@ -52,8 +52,9 @@ def removal(ends: Json) -> Any:
     return within(ends) if ends else Range.all()
 
 
-def past(call: Json) -> Optional[int]:
-    return int(call["at"]) if "at" in call else None
+def past(call: Json) -> Any:
+    at = int(call["at"]) if "at" in call else None
+    return datetime.fromtimestamp((at - (1 << 62)) / 1000, timezone.utc) if at and at >> 62 else at
 
 
 def given(call: Json, *names: str) -> Json:
@@ -202,6 +203,10 @@ class Client:
 
     async def get_at(self, call: Json) -> Json:
         return {"value": text(await got(self.options(call).get(data(call["path"]), at=past(call))))}
+
+    async def log(self, call: Json) -> Json:
+        entries = await got(self.options(call).log(data(call["path"]), past(call)))
+        return {"changes": [[each.path, text(each.before), text(each.after)] for each in entries]}
 
     async def describe(self, call: Json) -> Json:
         listing = self.options(call).list(

@@ -146,6 +146,21 @@ export interface Stat<V> extends Node<V> {
   left?: number;
 }
 
+/** What one write did to one path. If both kinds are unknown, it stands for older changes of a path that has too many. */
+export interface LogEntry<V = Buffer> {
+  index: number;
+  time: Date;
+  /** The name of the writer's principal; empty without access rules. */
+  writer: string;
+  message: string;
+  path: string;
+  beforeKind: 'absent' | 'key' | 'directory' | 'erased' | 'unknown';
+  /** The value of a key. */
+  before?: V;
+  afterKind: LogEntry['beforeKind'];
+  after?: V;
+}
+
 export interface CountOptions extends ReadOptions {
   /**
    * Include the whole subtree. A directory comes before its children. Cannot be used with `range`, `at` or `reverse`.
@@ -153,8 +168,8 @@ export interface CountOptions extends ReadOptions {
   recursive?: boolean;
   /** Only the children in this range. */
   range?: Range;
-  /** Read the children as they were at this index, which must be 1 or more and within the node's history. */
-  at?: number;
+  /** Read the children as they were at this time, or at this index, which must be 1 or more and within the node's history. */
+  at?: number | Date;
   /** If false, leave out the `%types` keys. A count then lists the names page by page. */
   types?: boolean;
 }
@@ -677,8 +692,8 @@ type Entries = Iterable<[PathLike, Value]> | Record<string, Value>;
 export interface Store<V = Buffer> {
   /** The value of a key: undefined if it does not exist, and null for a directory. */
   get(path: PathLike, options?: ReadOptions): Promise<V | null | undefined>;
-  /** The value of a key at a past index, which must be within the node's history. */
-  getAt(path: PathLike, index: number, options?: ReadOptions): Promise<V | null | undefined>;
+  /** The value of a key at a past time, or at an index within the node's history. */
+  getAt(path: PathLike, index: number | Date, options?: ReadOptions): Promise<V | null | undefined>;
   /** The values of several keys, as one consistent snapshot. With `stale`, they must be in one group (otherwise SPANS_GROUPS). */
   getMany(paths: PathLike[], options?: ReadOptions): Promise<(V | null | undefined)[]>;
   /** A key or directory with its metadata, or undefined if it does not exist. */
@@ -686,11 +701,11 @@ export interface Store<V = Buffer> {
   /** A directory's children, sorted by name. */
   list(path: PathLike, options?: ListOptions): AsyncGenerator<Item<V>>;
   count(path: PathLike, options?: CountOptions): Promise<number>;
-  /** The differences at and below a path between two indexes. A `to` of 0 means now. */
+  /** The differences at and below a path between two times or indexes. A `to` of 0 means now. */
   diff(
     path: PathLike,
-    from: number,
-    to?: number,
+    from: number | Date,
+    to?: number | Date,
     options?: ReadOptions,
   ): AsyncGenerator<{
     type: 'created' | 'removed' | 'changed';
@@ -698,6 +713,16 @@ export interface Store<V = Buffer> {
     before?: V | null;
     after?: V | null;
   }>;
+  /**
+   * Who changed what at and below a path, newest write first. No versions need to be kept. An `until` of 0 means now.
+   * Secret values are not masked.
+   */
+  log(
+    path: PathLike,
+    since: number | Date,
+    until?: number | Date,
+    options?: ReadOptions,
+  ): Promise<LogEntry<V>[]>;
 
   put(path: PathLike, value: Value, options?: ValueOptions): Promise<Written<V>>;
   /** Atomic: all keys are changed, or none. */

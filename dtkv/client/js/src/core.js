@@ -12,6 +12,7 @@ import { DongtingError, OutcomeUnknownError, codes } from './errors.js';
 import { Nodes } from './nodes.js';
 import { DOUBT_MS, Places, movePause } from './places.js';
 import { SESSION_KEEPALIVE, SESSION_OPEN, SESSION_OPEN_AS } from './protocol.js';
+import { BEFORE_PAST } from './reasons.js';
 import { Session, newClientId } from './session.js';
 import { Writer, toText } from './wire.js';
 
@@ -25,6 +26,7 @@ const ENVELOPE_BYTES = 64; // enough for what usually surrounds the body of a re
 const CLOSE_DELAY_MS = 1000; // for the nodes to hear that the watches have ended
 const HOPS_AT_ONCE = 4; // from group to group; then a mount point is being changed
 const PROLONG_MIN_MS = 2000; // a timeout that restarts leaves a node time to answer
+const MEMBERS_MS = 200; // to learn the other replicas of a group, and to connect to them
 const TIMEOUT_MAX_MS = 600000;
 const SWITCHING =
   'the subtree is switching groups; a move ends by itself, but if a mount or unmount was interrupted, run it again';
@@ -84,6 +86,7 @@ export class Call {
     this.freezes = 0; // how often the store of the present group has answered BUSY
     this.led = 0; // the group that the last MOVED named
     /** @type {Reply | undefined} */ this.refused = undefined; // how, the last time
+    /** @type {Set<Link> | undefined} */ this.asked = undefined; // whose past is too short
     this.over = false;
     /** @type {Link | undefined} */ this.link = undefined; // whose outbox or flight it is in
     /** @type {Set<Call> | undefined} */ this.queue = undefined; // in which it waits
@@ -456,6 +459,9 @@ export class Core {
           this.#again(call, movePause(call.freezes++));
         }
         return;
+      case codes.COMPACTED:
+        if (reply.reason === BEFORE_PAST && this.#askNextReplica(call, link)) return;
+        break;
       case codes.SESSION_WINDOW_FULL:
         session?.noteLimit(reply);
         if (!session?.refused(call)) this.#again(call);
@@ -484,6 +490,20 @@ export class Core {
     if (reply.code === codes.SUCCESS && !call.maybe) session?.renewed(call.sentAt);
     if (session) call.request.sessions?.answered(session, reply);
     this.#finish(call, reply);
+  }
+
+  /** Replicas keep different pasts. False: all known nodes have been asked. @param {Call} call @param {Link} link */
+  #askNextReplica(call, link) {
+    const isFirst = !call.asked;
+    const asked = (call.asked ??= new Set()).add(link);
+    const next = this.nodes.ups().find((other) => !asked.has(other));
+    if (isFirst) this.nodes.ask(link, call.group);
+    if (next) {
+      asked.add(next);
+      this.nodes.prefer(call.group, next);
+      this.#resume(call);
+    } else if (isFirst) this.#again(call, MEMBERS_MS);
+    return isFirst || next !== undefined;
   }
 
   /** An answer to the last attempt; from 64 on it says nothing of those before. @param {Call} call @param {Reply} reply */

@@ -226,14 +226,14 @@ export class Nodes {
       link.cluster = reply.body[2] ? reply.body[2].toString(16) : '';
       link.failures = link.reason = 0;
       link.limited = false;
-      this.#ask(link);
+      this.ask(link);
       core.ready?.();
     };
     this.#core.submit({ operation: protocol.HELLO, body, group: 0, link, done });
   }
 
-  /** Learn where the members are. @param {Link} [link] */
-  #ask(link) {
+  /** Learn where the members are. @param {Link} [link] @param {number} group */
+  ask(link, group = this.#core.home) {
     /** @type {Request['done']} */
     const done = (error, reply) => {
       if (!reply || reply.code) return; // who may not ask is told leaders as they are needed
@@ -241,6 +241,7 @@ export class Nodes {
         reply.body.members.map((/** @type {any} */ member) => toText(member.service ?? '')),
       );
       for (const address of addresses) if (address) this.add(address);
+      if (group !== this.#core.home) return;
       for (const known of this.links.values()) {
         if (known.given || known.up || addresses.has(known.address)) continue;
         if (known.twin) this.disconnected(known.twin, 'the node has left the group');
@@ -252,7 +253,7 @@ export class Nodes {
     this.#core.submit({
       operation: protocol.CONFIG_GET,
       body: encode(null),
-      group: this.#core.home,
+      group,
       link,
       timeout: REFRESH_MS,
       done,
@@ -261,7 +262,7 @@ export class Nodes {
 
   #refresh() {
     this.#core.alarms.after(REFRESH_MS, () => this.#refresh());
-    if (this.#core.home) this.#ask();
+    if (this.#core.home) this.ask();
   }
 
   /** Links that work. */

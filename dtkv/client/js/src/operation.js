@@ -13,6 +13,7 @@
  * @property {import('./job.js').Job[]} [jobs] that it may settle
  * @property {unknown[]} [guards] the values of its options `guard`, which are for the whole request
  * @property {boolean} [attaches] it names a session by id, so it goes to that session's group
+ * @property {boolean} [replays] the node may have to replay its log for it
  * @property {number} [also] a code that is no failure
  * @property {(body: any) => { items: any[][], paths: unknown[] }} [parts] of a reply to many
  * @property {(body: any, code: number, index: number, encoding?: BufferEncoding, applied?: boolean) => T} read

@@ -84,6 +84,27 @@ export function whole(value, what) {
   throw new TypeError(`${what} must be a non-negative integer, not ${value}`);
 }
 
+const PAST_TIME = 1n << 62n; // marks milliseconds since 1970 in the place of an index
+const PAST_INDEX = 1n << 61n; // marks an index that the node may answer from its retained log
+
+/** An index; or a time, as the marked index that stands for it. @param {unknown} value */
+function moment(value) {
+  if (!(value instanceof Date)) return /** @type {number} */ (whole(value, 'an index'));
+  if (value.getTime() > 0) return PAST_TIME | BigInt(value.getTime());
+  throw new TypeError(`a time must be a valid Date after the start of 1970, not ${value}`);
+}
+
+/**
+ * The ends of a diff. If one is marked, both are. A node of 0.6.0 refuses a marked end, but would answer that nothing
+ * has changed since a marked start.
+ * @param {number | Date} from @param {number | Date} to @param {boolean} isMarked
+ */
+function period(from, to, isMarked = from instanceof Date || to instanceof Date) {
+  return [from, to].map((end) =>
+    isMarked && !(end instanceof Date) ? PAST_INDEX | BigInt(moment(end)) : moment(end),
+  );
+}
+
 /** @param {Path} path */
 export const text = (path) =>
   Array.isArray(path) ? joinPath(path) : toText(checked(path, 'a path'));
@@ -687,7 +708,7 @@ export function transaction(branches, options = {}) {
  * A page of what is in a directory.
  * @param {Path} path
  * @param {Options & { values?: boolean, meta?: boolean, count?: boolean, mounts?: boolean,
- *   range?: Range, reverse?: boolean, at?: number, limit?: number }} options
+ *   range?: Range, reverse?: boolean, at?: number | Date, limit?: number }} options
  * @param {Uint8Array} [after] the page before, as it said
  */
 export function list(path, options = {}, after = undefined) {
@@ -695,7 +716,7 @@ export function list(path, options = {}, after = undefined) {
   if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
   const { values = true, meta, count, mounts, reverse } = options;
   const range = options.range ?? undefined;
-  const past = options.at || undefined;
+  const past = options.at ? moment(options.at) : undefined;
   const limit = options.limit === Infinity ? undefined : options.limit;
   if (meta && !values) {
     throw new TypeError('"meta" brings the values too; leave "values: false" out');
@@ -724,6 +745,7 @@ export function list(path, options = {}, after = undefined) {
     body: ranged ? [at, ...bounds, how, limit, null, past] : [at, how, limit, null, after ?? null],
     paths: [at],
     write: false,
+    replays: options.at instanceof Date,
     /** @type {Operation<{ items: any[], next: Uint8Array | null, count: number }>['read']} */
     read: ([items, next, number], code, index, encoding) => ({
       items: children(at, items, encoding),
@@ -737,29 +759,66 @@ const kinds = ['', 'created', 'removed', 'changed'];
 
 /**
  * A page of what became of nodes between two indexes.
- * @param {Path} path @param {number} from @param {number} to @param {Options} options @param {Uint8Array} [after]
+ * @param {Path} path @param {number | Date} from @param {number | Date} to @param {Options} options
+ * @param {Uint8Array} [after]
  */
 export function diff(path, from, to = 0, options = {}, after = undefined) {
   checkSurplus(arguments, 3);
   const at = text(path);
-  const indexes = [whole(from, 'an index'), whole(to ?? 0, 'an index')];
-  const rest = [...indexes, flags('diff', options), null, after ?? null];
-  return asking(protocol.DIFF, [at, ...rest], ([items, next], code, index, encoding) => ({
-    items: items.map((/** @type {any[]} */ [kind, name, before, now]) => ({
-      type: kinds[kind],
-      path: toText(name),
-      before: node(before, encoding)?.value,
-      after: node(now, encoding)?.value,
-    })),
-    next,
-  }));
+  const rest = [...period(from, to ?? 0), flags('diff', options), null, after ?? null];
+  const operation = asking(
+    protocol.DIFF,
+    [at, ...rest],
+    ([items, next], code, index, encoding) => ({
+      items: items.map((/** @type {any[]} */ [kind, name, before, now]) => ({
+        type: kinds[kind],
+        path: toText(name),
+        before: node(before, encoding)?.value,
+        after: node(now, encoding)?.value,
+      })),
+      next,
+    }),
+  );
+  return { ...operation, replays: from instanceof Date || to instanceof Date };
 }
 
-/** The value at an older index. @param {Path} path @param {number} index @param {Options} options */
+/** The value at an older index or time. @param {Path} path @param {number | Date} index @param {Options} options */
 export function getAt(path, index, options = {}) {
   checkSurplus(arguments, 2);
-  const body = [text(path), whole(index, 'an index'), flags('getAt', options)];
-  return { ...get(path), number: protocol.GET_AT, body };
+  const body = [text(path), moment(index), flags('getAt', options)];
+  return { ...get(path), number: protocol.GET_AT, body, replays: index instanceof Date };
+}
+
+const states = ['absent', 'key', 'directory', 'erased', 'unknown'];
+
+/**
+ * A page of a diff that lists each write.
+ * @param {Path} path @param {number | Date} since @param {number | Date} until @param {Options} options
+ * @param {Uint8Array} [after]
+ */
+export function log(path, since, until, options, after) {
+  flags('diff', options);
+  /** @type {[string, ...unknown[]]} */
+  const body = [text(path), ...period(since, until, true), protocol.PREVIOUS, null, after ?? null];
+  const kind = (/** @type {any} */ state) => (state instanceof Uint8Array ? 'key' : states[state]);
+  const operation = asking(protocol.DIFF, body, ([items], code, index, encoding) => {
+    const value = (/** @type {any} */ state) =>
+      state instanceof Uint8Array ? node([0, state], encoding)?.value : undefined;
+    return {
+      items: items.map((/** @type {any[]} */ [at, ms, , writer, message, , name, before, now]) => ({
+        index: exact(at),
+        time: new Date(exact(ms)),
+        writer: toText(writer),
+        message: toText(message),
+        path: toText(name),
+        beforeKind: kind(before),
+        before: value(before),
+        afterKind: kind(now),
+        after: value(now),
+      })),
+    };
+  });
+  return { ...operation, replays: true };
 }
 
 /** @param {number} index @param {Options} options */

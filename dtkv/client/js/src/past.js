@@ -60,28 +60,17 @@ function unlessGone(error) {
 }
 
 /**
- * The items of all parts after a path, merged and in order. The groups' histories limit how many there are.
- * @param {Ask} ask @param {Uint8Array} [start]
+ * The pages of all parts after a path. `mounted` gets the sort keys of the paths that were mounted.
+ * @param {Ask} ask @param {Uint8Array} [start] @param {Set<string>} [mounted]
  */
-async function merged(ask, start) {
-  /** @type {Map<string, any[]>} */ const items = new Map();
-  /** @type {Set<string>} */ const mounted = new Set();
+async function* allPages(ask, start, mounted) {
   /** @type {Map<string, Part>} */
   const parts = new Map([['', { ticket: new Uint8Array() }]]);
   for (const part of parts.values()) {
     for (let /** @type {Uint8Array | null | undefined} */ after = start; after !== null;) {
       /** @type {Page} */ const reply = await ask(part, after).catch(unlessGone);
-      const [page, next, referrals] = reply.body;
-      for (const item of page) {
-        const key = sortKey(item[1]);
-        const known = items.get(key) ?? item;
-        const [early, late] = [
-          item[4] < known[4] ? item : known,
-          item[5] > known[5] ? item : known,
-        ];
-        const kind = !early[2] ? CREATED : !late[3] ? REMOVED : CHANGED;
-        items.set(key, [kind, item[1], early[2], late[3], early[4], late[5]]);
-      }
+      const [, next, referrals] = reply.body;
+      yield reply;
       for (const [path, group, ticket] of referrals) {
         if (!group) {
           throw new DongtingError(
@@ -89,7 +78,7 @@ async function merged(ask, start) {
             `${toText(path)} was mounted or unmounted in between`,
           );
         }
-        if (ticket[0] === TICKET_OF_MOUNT) mounted.add(sortKey(path));
+        if (ticket[0] === TICKET_OF_MOUNT) mounted?.add(sortKey(path));
         parts.set(`${group} ${Buffer.from(ticket).toString('hex')} ${sortKey(path)}`, {
           path,
           group,
@@ -97,6 +86,24 @@ async function merged(ask, start) {
         });
       }
       after = next;
+    }
+  }
+}
+
+/**
+ * The items of all parts after a path, merged and in order.
+ * @param {Ask} ask @param {Uint8Array} [start]
+ */
+async function merged(ask, start) {
+  /** @type {Map<string, any[]>} */ const items = new Map();
+  /** @type {Set<string>} */ const mounted = new Set();
+  for await (const page of allPages(ask, start, mounted)) {
+    for (const item of page.body[0]) {
+      const key = sortKey(item[1]);
+      const known = items.get(key) ?? item;
+      const [early, late] = [item[4] < known[4] ? item : known, item[5] > known[5] ? item : known];
+      const kind = !early[2] ? CREATED : !late[3] ? REMOVED : CHANGED;
+      items.set(key, [kind, item[1], early[2], late[3], early[4], late[5]]);
     }
   }
   return [...items]
@@ -134,6 +141,50 @@ export async function* diffPages(ask, warn) {
     yield page.show(referrals.length ? await steady(ask, after, warn) : items);
     after = referrals.length ? null : next;
   }
+}
+
+/** The changes of a diff that lists each write, newest write first. Its parts may overlap. @param {Ask} ask */
+export async function allWrites(ask) {
+  const changes = new Map();
+  for await (const { body, show } of allPages(ask)) {
+    for (const each of show(body[0])) changes.set(`${each.index} ${+each.time} ${each.path}`, each);
+  }
+  return [...changes.values()].sort(
+    (one, other) => other.time - one.time || other.index - one.index,
+  );
+}
+
+/**
+ * The children that a directory had before it changed groups: the present ones, with the changes taken back.
+ * @param {string} top @param {() => Promise<any[][] | undefined>} list the present items with their metadata
+ * @param {Ask} ask for the diff since then, with metadata
+ * @returns {Promise<any[][] | undefined>} items as a node sends them; undefined if the changes cannot be told apart
+ */
+export async function childrenBeforeMove(top, list, ask) {
+  const byName = (/** @type {any[][]} */ items = []) =>
+    new Map(items.map((item) => [sortKey(item[0]), item]));
+  const present = await list();
+  const [children, changes] = [byName(present), await merged(ask)];
+  const remaining = byName(await list());
+  const skipped = top ? toBytes(top).length + 1 : 0;
+  const own = changes.find(([, path]) => path.length < skipped);
+  if (own ? !own[2] : !present) throw new DongtingError(codes.NOT_FOUND, top);
+  if (own && !(own[2][0] & protocol.NODE_DIRECTORY)) {
+    throw new DongtingError(codes.PARENT_NOT_DIR, top);
+  }
+  const changed = byName(
+    changes
+      .filter(([, path]) => path.length > skipped && !path.includes(46, skipped))
+      .map(([, path, before]) => [path.subarray(skipped), before]),
+  );
+  // A diff leaves out what was created and removed again, but the first listing may have seen it.
+  for (const [key, [, node]] of children) {
+    if (!changed.has(key) && remaining.get(key)?.[1][2][0] !== node[2][0]) return undefined;
+  }
+  return [...new Map([...children, ...changed])]
+    .sort(([one], [other]) => (one < other ? -1 : 1))
+    .map(([, item]) => item)
+    .filter(([, node]) => node);
 }
 
 /**

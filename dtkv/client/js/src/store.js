@@ -1,5 +1,6 @@
 // What users call. Most of it is an operation, sent and read.
 
+import { Buffer } from 'node:buffer';
 import { EventEmitter } from 'node:events';
 import { Changes } from './changes.js';
 import { Client } from './client.js';
@@ -23,7 +24,7 @@ import {
   reading,
 } from './options.js';
 import { Partitioned, partitionedAdd } from './partitions.js';
-import { diffPages, diffPart } from './past.js';
+import { allWrites, childrenBeforeMove, diffPages, diffPart } from './past.js';
 import { Producer, producerRemove, toProducer } from './producer.js';
 import * as protocol from './protocol.js';
 import { Publisher } from './publisher.js';
@@ -34,7 +35,7 @@ import { Starts } from './starts.js';
 import * as timers from './timers.js';
 import * as topics from './topics.js';
 import { markSecret, putTyped } from './typed.js';
-import { encode, toText } from './wire.js';
+import { encode, toBytes, toText } from './wire.js';
 import { Renewer } from './renewer.js';
 import { Worker } from './worker.js';
 
@@ -57,6 +58,7 @@ const COUNT_ATTEMPTS = 5;
 const DESCRIBE_MS = 2000; // a listing waits so long for a mounted group, and half as long after each failure
 const SEMAPHORE = 2;
 const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'handleSignals'];
+const REPLAY_MS = 60000; // the least that a node gets by default to replay its log
 const SESSIONS_HERE = 11; // an option of the protocol
 const READING = ['start', 'consumer', 'follow', 'topicId', 'stale', 'minIndex'];
 const WATCHING = ['depth', 'range', 'initial', 'after', 'previous', 'values', 'moves'];
@@ -227,7 +229,8 @@ export class Store extends WithMethods {
     const guarding =
       'guard' in options ? [options.guard, ...(operation.guards ?? [])] : operation.guards;
     const guards = guarding?.length ? guardsAmong(guarding) : [];
-    const { signal, timeout = this.#timeout, encoding = this.#encoding } = options;
+    const usual = operation.replays ? Math.max(this.#timeout, REPLAY_MS) : this.#timeout;
+    const { signal, timeout = usual, encoding = this.#encoding } = options;
     const request = {
       operation: number,
       body: encode(body),
@@ -328,7 +331,41 @@ export class Store extends WithMethods {
       };
       return { ...operation, body, read: withMoment };
     };
-    return this.#run(make, [options], 0);
+    return this.#run(make, [options], 0).catch((error) => {
+      if (error.reason !== BEFORE_MOVE || !(options.at instanceof Date)) throw error;
+      return this.#pageBeforeMove(path, options, make(ownOptions(options)), error);
+    });
+  }
+
+  /**
+   * What the path's group would have answered to a listing by time, as one page.
+   * @param {Path} path @param {ListOptions} options @param {Operation<any>} refused @param {Error} error
+   */
+  async #pageBeforeMove(path, options, { body, read }, error) {
+    const { signal, stale, timeout, encoding = this.#encoding } = options;
+    const plain = { signal, stale, timeout };
+    const list = async () => {
+      const pages = [await this.#page(path, { ...plain, meta: true }).catch(unlessEmpty)];
+      for (let page = pages[0]; page?.next; pages.push(page)) {
+        page = await this.#page(path, { ...plain, meta: true }, page);
+      }
+      return pages[0] && pages.flatMap((page) => page?.listed ?? []);
+    };
+    const since = /** @type {Date} */ (options.at);
+    const ask = this.#diffing(plain, (own, after) => {
+      const operation = op.diff(path, since, 0, own, after);
+      return { ...operation, body: operation.body.with(3, protocol.META) };
+    });
+    const children = await childrenBeforeMove(op.text(path), list, ask);
+    if (!children) throw error;
+    const [, from, to, flags] = /** @type {any[]} */ (body);
+    const items = children
+      .filter(([name]) => !from || Buffer.compare(name, toBytes(from)) >= 0)
+      .filter(([name]) => to === null || to === undefined || Buffer.compare(name, toBytes(to)) < 0)
+      .map(([name, node]) =>
+        flags & protocol.KEYS_ONLY ? [name] : [name, node.slice(0, options.meta ? 3 : 2)],
+      );
+    return read([options.reverse ? items.reverse() : items, null, items.length], 0, 0, encoding);
   }
 
   /**
@@ -443,7 +480,8 @@ export class Store extends WithMethods {
     const options = optionsAt(arguments, 1);
     checkOptions('count', ownOptions(options), [...LISTING, 'types']);
     const { types = true } = options;
-    if (!types) {
+    // Only a listing follows a move.
+    if (!types || options.at instanceof Date) {
       const names = this.list(path, { ...options, values: false, meta: false, limit: undefined });
       let total = 0;
       while (!(await names.next()).done) total++;
@@ -487,25 +525,31 @@ export class Store extends WithMethods {
 
   /**
    * What asks for the pages of a diff.
-   * @param {Path} path @param {number} from @param {number | undefined} to @param {Options} options
+   * @param {Options} options
+   * @param {(own: any, after?: Uint8Array) => Operation<{ items: any[] }>} make the operation for one group
    * @returns {import('./past.js').Ask}
    */
-  #diffing(path, from, to, options) {
+  #diffing(options, make) {
     const there = elsewhere(options);
     return (part, after) =>
-      this.#run(
-        (own) => diffPart(op.diff(path, from, to, own, after), part),
-        [part.path ? there : options],
-        0,
-      );
+      this.#run((own) => diffPart(make(own, after), part), [part.path ? there : options], 0);
   }
 
   /** @type {Interface<any>['diff']} */
   async *diff(path, from, to) {
     const options = optionsAt(arguments, 3);
     const warn = (/** @type {string} */ text) => this.#client.core.warn?.(text);
-    const pages = diffPages(this.#diffing(path, from, to, options), to ? undefined : warn);
+    const ask = this.#diffing(options, (own, after) => op.diff(path, from, to, own, after));
+    const pages = diffPages(ask, to ? undefined : warn);
     for await (const page of pages) yield* unlessAborted(page, options.signal);
+  }
+
+  /** @type {Interface<any>['log']} */
+  async log(path, since, until) {
+    const options = optionsAt(arguments, 3);
+    return allWrites(
+      this.#diffing(options, (own, after) => op.log(path, since, until ?? 0, own, after)),
+    );
   }
 
   /**
@@ -519,11 +563,17 @@ export class Store extends WithMethods {
       if (!(error instanceof DongtingError) || error.reason !== BEFORE_MOVE) throw error;
       const options = optionsAt(arguments, 2);
       const present = await this.stat(path, options);
-      for await (const [first] of diffPages(this.#diffing(path, index, 0, options))) {
+      const ask = this.#diffing(options, (own, after) => op.diff(path, index, 0, own, after));
+      for await (const [first] of diffPages(ask)) {
         if (first?.path === op.text(path)) return first.before;
         break;
       }
-      if (present && present.modifyIndex > index) throw error;
+      // The key may have been created since, and removed again before the diff.
+      const isNewer =
+        index instanceof Date
+          ? present && (await this.stat(path, options))?.createIndex !== present.createIndex
+          : present && present.modifyIndex > index;
+      if (isNewer) throw error;
       return present?.value;
     }
   }

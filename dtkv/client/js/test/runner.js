@@ -33,10 +33,13 @@ const within = (ends) =>
   Object.fromEntries(Object.entries(ends).map(([end, name]) => [end, bytes(name)]));
 /** @param {Record<string, string>} ends */
 const removal = (ends) => (Object.keys(ends).length ? within(ends) : 'all');
+/** An index, or a time. @param {string} at */
+const past = (at) => (BigInt(at) >> 62n ? new Date(Number(BigInt(at) - (1n << 62n))) : Number(at));
+
 /** Of list and count. @param {{ range?: Record<string, string>, at?: string }} call */
 const which = ({ range, at }) => ({
   range: range && within(range),
-  at: at === undefined ? undefined : Number(at),
+  at: at === undefined ? undefined : past(at),
 });
 /** @param {string | undefined} digits */
 const id = (digits) => (digits === undefined ? undefined : BigInt(digits));
@@ -192,7 +195,17 @@ const calls = {
     return { value: text(stat.value), version: String(stat.version), session: String(stat.owner) };
   },
   async get_at({ path, at, options }, store) {
-    return { value: text((await store.getAt(path, Number(at), options)) ?? null) };
+    return { value: text((await store.getAt(path, past(at), options)) ?? null) };
+  },
+  async log({ path, at, options }, store) {
+    const entries = await store.log(path, past(at), 0, options);
+    return {
+      changes: entries.map((each) => [
+        each.path,
+        text(each.before ?? null),
+        text(each.after ?? null),
+      ]),
+    };
   },
   async describe({ path, recursive, options }, store) {
     const items = [];

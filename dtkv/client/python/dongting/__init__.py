@@ -5,6 +5,7 @@ from .errors import *  # noqa: F401,F403  an exception for each code
 from .names import join_path, split_path
 from .operations import WISHED, If, Node, Outcome, Range, SessionInfo
 from .partitions import PartlyPublished
+from .past import LogEntry
 from .queues import JobInfo, Queue
 from .sync import (
     Job,
@@ -34,6 +35,7 @@ __all__ = [
     "Job",
     "JobInfo",
     "Lock",
+    "LogEntry",
     "Message",
     "Mirror",
     "Node",

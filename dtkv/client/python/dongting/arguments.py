@@ -3,10 +3,15 @@
 import inspect
 import math
 import operator
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 from typing import Any, Iterable, List, Optional, Type, TypeVar, Union
 
 T = TypeVar("T")
+PAST_TIME = 1 << 62  # marks milliseconds since 1970 in the place of an index
+PAST_INDEX = 1 << 61  # marks an index that the node may answer from its retained log
+EPOCH = datetime.fromtimestamp(0, timezone.utc)
+
+Moment = Union[int, datetime]  # an index, or a time with a zone
 Duration = Union[float, timedelta]  # a number counts seconds
 OMITTED: Any = type("Omitted", (), {"__repr__": lambda _: "..."})()  # where None is refused
 
@@ -35,6 +40,18 @@ def to_number(name: str, value: Any, low: int = 0, high: int = (1 << 64) - 1) ->
     if not low <= number <= high:
         raise ValueError(f"{name} must be between {low} and {high}, not {number}")
     return number
+
+
+def to_moment(name: str, value: Any) -> int:
+    """An index; or a time, as the marked index that stands for it."""
+    if not isinstance(value, datetime):
+        return to_number(name, value)
+    if value.utcoffset() is None:
+        raise ValueError(f"{name} needs a time zone, as in datetime.now(timezone.utc)")
+    ms = (value - EPOCH) // timedelta(milliseconds=1)
+    if ms <= 0:
+        raise ValueError(f"{name} must be after the start of 1970, not {value}")
+    return PAST_TIME | ms
 
 
 def to_seconds(name: str, value: Any) -> float:

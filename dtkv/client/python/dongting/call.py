@@ -50,6 +50,7 @@ from .operations import (
     to_value,
 )
 from .places import move_pause
+from .reasons import REPLAYING
 from .session import LARGE_BYTES, Session
 from .silence import FIRST_S, LEADER_FACTOR, SILENCE_S, STEP_S
 
@@ -59,6 +60,8 @@ if TYPE_CHECKING:
 HOPS_AT_ONCE = 4  # from group to group; then a mount point is being changed
 DOUBT_S = 1.0  # a remembered group that is unavailable for so long may have lost the subtree
 PAUSE_S = (0.002, 0.25)  # before the next attempt
+USUAL_S = 10.0  # the default timeout. Unless it was shortened,
+REPLAY_S = 60.0  # a node gets so long to replay its log
 STALE = 2  # read-mode
 SESSIONS_HERE = 11  # an option of the protocol
 
@@ -344,6 +347,8 @@ class Call:
             # The store has frozen a subtree for the end of a move. That is not overload.
             self.failures, self.freezes = 0, self.freezes + 1
             return move_pause(self.freezes - 1)
+        if code == BUSY and reply.reason == REPLAYING and self.options.timeout >= USUAL_S:
+            self.deadline = max(self.deadline, self.began + REPLAY_S)
         if code == SESSION_UNKNOWN and self.session:
             self.session.end()
             self.number = 0

@@ -3,7 +3,7 @@
 from typing import Optional
 
 from . import operations as do
-from .arguments import to_flag
+from .arguments import Moment, to_flag
 from .codes import BUSY, NOT_FOUND, PARENT_NOT_DIR
 from .engine import Engine, Options
 from .errors import error_of
@@ -49,7 +49,7 @@ async def count(
     *,
     recursive: bool = False,
     within: Optional[Range] = None,
-    at: Optional[int] = None,
+    at: Optional[Moment] = None,
     types: bool = True,
 ) -> int:
     """Return the number of keys and directories in a directory.

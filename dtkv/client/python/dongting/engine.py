@@ -15,7 +15,7 @@ from typing import (
     TypeVar,
 )
 
-from . import codes, operations, past, reasons
+from . import codes, operations, past
 from .arguments import Duration, to_ms, to_number, to_seconds
 from .call import PASSING, Call, is_outage
 from .endpoints import to_address
@@ -226,7 +226,10 @@ class Engine:
             raise RuntimeError(self.pauses)
         if options.guards and not request.reads:
             request = operations.guarded(options.guards, request)
-        reply = await Call(self, request, options, self.group, 0).run()
+        call = Call(self, request, options, self.group, 0)
+        reply = await call.run()
+        if reply.code == codes.COMPACTED:
+            reply = await past.ask_further(call, reply)
         if request.apart and reply.code == codes.SPANS_GROUPS:
             parts = [self.kernel.spawn(self._do(part, options)) for part in request.apart()]
             try:
@@ -234,8 +237,6 @@ class Engine:
             finally:
                 for part in parts:
                     part.cancel()
-        if request.operation == operations.GET_AT and reply.reason == reasons.BEFORE_MOVE:
-            reply = await past.get_before_move(self, options, request, reply)
         if reply.code not in request.good:
             raise operations.refusal(reply, operations.blamed(request, reply))
         return request.read(reply)

@@ -9,7 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Deque, List, NamedTuple, Optional, Set, Tuple
 
 from . import operations as do
-from .arguments import to_flag, to_number
+from .arguments import Moment, to_flag, to_number
 from .codes import CLIENT_REQ_ERROR, COMPACTED, DENIED, MOUNT_POINT, NOT_FOUND, PARENT_NOT_DIR
 from .document import is_types_key
 from .errors import DongtingError, error_of
@@ -82,7 +82,7 @@ class Listing:
     meta: also fetch the metadata.
     within: only the children in this range.
     reverse: start with the last child.
-    at: list the children as they were at this index.
+    at: list the children as they were at this index, or at this datetime, which needs a time zone.
     limit: return at most this many items.
     types: if False, leave out the `%types` keys.
     """
@@ -98,7 +98,7 @@ class Listing:
         meta: bool = False,
         within: Optional[Range] = None,
         reverse: bool = False,
-        at: Optional[int] = None,
+        at: Optional[Moment] = None,
         limit: Optional[int] = None,
         types: bool = True,
     ) -> None:

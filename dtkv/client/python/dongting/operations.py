@@ -34,11 +34,13 @@ from . import errors
 from .arguments import (
     OMITTED,
     Duration,
+    Moment,
     to_default_flag,
     to_flag,
     to_items,
     to_list,
     to_ms,
+    to_moment,
     to_number,
     to_queue_ms,
     to_seconds,
@@ -466,15 +468,15 @@ def status() -> Request[Dict[str, Any]]:
     return Request(STATUS, None, lambda reply: dict(reply.body), reads=True)
 
 
-def get(path: Path, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
+def get(path: Path, *, at: Optional[Moment] = None) -> Request[Optional[bytes]]:
     """Return the value of a key, or None if the path does not exist or is a directory.
 
-    at: read the value as it was at this index.
+    at: read the value as it was at this index, or at this datetime, which needs a time zone.
     """
     key = to_path(path)
     return Request(
         GET if at is None else GET_AT,
-        [key] if at is None else [key, to_number("at", at)],
+        [key] if at is None else [key, to_moment("at", at)],
         lambda reply: to_value(reply.body[1]) if reply.body and reply.body[1] is not None else None,
         places=[key],
         good=(0, NOT_FOUND),
@@ -506,7 +508,7 @@ def page(
     after: Optional[bytes] = None,
     within: Optional[Range] = None,
     reverse: bool = False,
-    at: Optional[int] = None,
+    at: Optional[Moment] = None,
 ) -> Request[Page]:
     """Return one page of a directory's children, sorted by name. `store.list` iterates over all pages."""
     key = to_path(path)
@@ -516,13 +518,14 @@ def page(
         | META * to_flag("meta", meta)
     )
     prefix = key + b"." if key else b""
+    index = None if at is None else to_moment("at", at)
 
     def read(reply: Reply) -> Page:
         nodes = [
             to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
             for item in reply.body[0]
         ]
-        return Page([*map(_listed, nodes)], reply.body[1], at or reply.at)
+        return Page([*map(_listed, nodes)], reply.body[1], index or reply.at)
 
     flags |= REVERSE * to_flag("reverse", reverse)
     operation, body = _listing(key, flags, within, at, limit, after)
@@ -534,7 +537,7 @@ def count(
     *,
     recursive: bool = False,
     within: Optional[Range] = None,
-    at: Optional[int] = None,
+    at: Optional[Moment] = None,
 ) -> Request[int]:
     """Return the number of keys and directories in a directory.
 
@@ -550,13 +553,13 @@ def _listing(
     key: bytes,
     flags: int,
     within: Optional[Range],
-    at: Optional[int],
+    at: Optional[Moment],
     limit: int = 0,
     after: Optional[bytes] = None,
 ) -> Tuple[int, List[Any]]:
     """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
     limit = to_number("limit", limit or 0)
-    at = None if at is None else to_number("at", at)
+    at = None if at is None else to_moment("at", at)
     if at == 0:  # A node would read the current state.
         raise ValueError("`at` must be an index from 1 on: leave it out to read the current state")
     if within is None and at is None and not flags & REVERSE:

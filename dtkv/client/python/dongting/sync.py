@@ -19,7 +19,16 @@ from typing import (
     TypeVar,
 )
 
-from . import clock, conveniences, counting, loop_signals, operations as do, queue_admin, shell
+from . import (
+    clock,
+    conveniences,
+    counting,
+    loop_signals,
+    operations as do,
+    past,
+    queue_admin,
+    shell,
+)
 from .sync_mirror import Mirror as Mirror
 from .sync_runner import Interruption, Runner as Runner
 from .arguments import Duration, to_seconds
@@ -193,6 +202,7 @@ class Store(shell.View):
     node = _doing(do.node)
     exists = _doing(do.exists)
     count = _calling(counting.count)
+    log = _calling(past.log)
     get_many = _doing(do.get_many)
     put = _doing(do.put)
     put_next = _doing(do.put_next)
