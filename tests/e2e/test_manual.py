@@ -196,11 +196,23 @@ def test_versions(workspace):
         node(page)
         page.shell("dtctl put -p shop.db.host db1; dtctl put shop.db.password secret")
         page.confirm("--off")
-        page.before("dtctl log", "dtctl versions shop --count 20; dtctl backup save monday")
-        for way_back in "revert shop 811 -m", "--undo", "revert shop.db.host", "backup restore":
+        page.before("dtctl log", "dtctl versions shop --count 20")
+        for way_back in "revert shop 811 -m", "--undo":
             index = index_in(page.shell("dtctl put shop.db.host db2"))
             page.placeholders = {"811": index - 1, "812": index}
-            (page.confirm if "backup" in way_back else page.run)(way_back)
+            page.run(way_back)
+            lib.check_equal(page.shell("dtctl get shop.db.host"), "db1", way_back)
+
+
+def test_undo(workspace):
+    with Page(workspace, "use/UNDO.md") as page:
+        node(page)
+        page.shell("dtctl put -p shop.db.host db1")
+        then = page.shell("sleep 0.01; date -u +%FT%T.%3NZ; sleep 0.01")
+        page.left = [(command.replace("14:02", then), shown) for command, shown in page.left]
+        for way_back in "bad deploy", "--in-parts":
+            page.shell("dtctl put shop.db.host db2")
+            page.run(way_back)
             lib.check_equal(page.shell("dtctl get shop.db.host"), "db1", way_back)
 
 
@@ -450,8 +462,6 @@ def test_backup(workspace):
         nodes = cluster(page)
         page.shell("dtctl put -p app.db.host db1; dtctl topic add jobs.resize")
         page.placeholders["PUBLIC-KEY"] = public_key_in(page.run("key new"))
-        page.before("--removed")
-        page.placeholders["811"] = int(index_in(page.shell("dtctl rm -ry app"))) - 1
         page.leave_to("e2e/test_backup_log.py", "app.db --until", "/mnt/backups", "/mnt/backups")
         page.before("--dry-run", "rm -r monday; dtctl backup save monday; dtctl rm app.db.host")
         page.confirm("jobs.resize")
