@@ -108,6 +108,11 @@ def tour_documents(call: Client, node: lib.Node) -> None:
     index = call("applyDocument", 200, text, **how, expect=token, message="m", **IF_EXISTS)["index"]
     call("applyDocument", 400, b"a: [", **how)
     check(call("getLog", 200, path="config", limit=5, before=index + 1)["items"], "a write is kept")
+    check(call("getLog", 200, path="config", since="1h ago", until=str(index))["items"], "a past")
+    call("getLog", 200, path="config", reach=True)
+    call("getDocument", 200, path="config", at=index)
+    call("listDirectory", 200, path="config", at="0s ago")
+    call("listRoot", 200, at=index)
     undo = {"do": "undo", "index": index, "message": "m"}
     token = call("revert", 200, {**undo, "dry_run": True}, path="config")["token"]
     call("revert", 412, {**undo, "expect": "0" * 16}, path="config")

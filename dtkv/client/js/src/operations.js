@@ -796,10 +796,17 @@ const states = ['absent', 'key', 'directory', 'erased', 'unknown'];
  * @param {Path} path @param {number | Date} since @param {number | Date} until @param {Options} options
  * @param {Uint8Array} [after]
  */
-export function log(path, since, until, options, after) {
+export function log(path, since, until = 0, options = {}, after = undefined) {
+  checkSurplus(arguments, 3);
   flags('diff', options);
   /** @type {[string, ...unknown[]]} */
-  const body = [text(path), ...period(since, until, true), protocol.PREVIOUS, null, after ?? null];
+  const body = [
+    text(path),
+    ...period(since, until ?? 0, true),
+    protocol.PREVIOUS,
+    null,
+    after ?? null,
+  ];
   const kind = (/** @type {any} */ state) => (state instanceof Uint8Array ? 'key' : states[state]);
   const operation = asking(protocol.DIFF, body, ([items], code, index, encoding) => {
     const value = (/** @type {any} */ state) =>

@@ -548,7 +548,7 @@ export class Store extends WithMethods {
   async log(path, since, until) {
     const options = optionsAt(arguments, 3);
     return allWrites(
-      this.#diffing(options, (own, after) => op.log(path, since, until ?? 0, own, after)),
+      this.#diffing(options, (own, after) => op.log(path, since, until, own, after)),
     );
   }
 

@@ -25,6 +25,7 @@ const calls = {
   list: ['k'],
   count: ['k'],
   diff: ['k', 1, 2],
+  log: ['k', 1, 2],
   put: ['k', 'v'],
   topicAdd: ['t'],
   topicSet: ['t'],
