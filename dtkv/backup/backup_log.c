@@ -437,7 +437,32 @@ int backup_log_verify (const backup_log_t *self, bool is_unlocked, const dt_env_
     return rc || !self->rc ? rc : s_report (self, self->count, self->rc, self->fault.text, env);
 }
 
-// --- removing ------------------------------------------------------------------------------------
+// --- space ---------------------------------------------------------------------------------------
+
+typedef struct {
+    const char *directory;
+    uint64_t bytes;
+} s_sum_t;
+
+static int s_add_size (void *context, const char *file, const backup_name_t *name)
+{
+    (void) name;
+    s_sum_t *sum = context;
+    char *path = s_join (sum->directory, file);
+    struct stat status;
+    sum->bytes += s_number_of (file) && stat (path, &status) == 0 ? (uint64_t) status.st_size : 0;
+    free (path);
+    return 0;
+}
+
+uint64_t backup_log_bytes (const char *base_path)
+{
+    char path[PATH_MAX];
+    backup_log_path (base_path, path);
+    s_sum_t sum = {path, 0};
+    (void) backup_dir_each (path, s_add_size, &sum);
+    return sum.bytes;
+}
 
 static int s_unlink (void *fd, const char *file, const backup_name_t *name)
 {

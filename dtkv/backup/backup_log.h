@@ -79,6 +79,9 @@ int backup_log_unlock (backup_log_t *self, const char *key_file, const dt_env_t 
 int backup_log_verify (const backup_log_t *self, bool is_unlocked, const dt_env_t *env,
                        bool (*is_interrupted) (void));
 
+// The size of the pieces in the log's own directory.
+uint64_t backup_log_bytes (const char *base_path);
+
 // Remove the pieces in the log's own directory, and then that unless it has other files.
 void backup_log_remove (const char *base_path);
 

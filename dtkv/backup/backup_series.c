@@ -212,8 +212,10 @@ static int s_find_latest (const backup_series_t *self, const dt_env_t *env,
         faulty = item->rc != 0 && may_be_later ? item : faulty;
     }
     if (!latest) {
-        dt_log_error (env, BACKUP_LOG_PART, "%s", self->items[self->count - 1].fault.text);
-        return self->items[self->count - 1].rc;
+        const backup_series_item_t *last = &self->items[self->count - 1];
+        dt_log_error (env, BACKUP_LOG_PART, "%s",
+                      last->rc ? last->fault.text : "no backup has a valid time");
+        return last->rc ? last->rc : DT_ERR_CORRUPT;
     }
     const backup_series_item_t *other = s_find_other_data (self, latest);
     *item_p = latest;

@@ -115,9 +115,9 @@ int backup_ship_open (backup_ship_t *self, const char *base_path, backup_why_t *
     } else {
         backup_log_open (&log, base_path, &base);
         rc = log.rc ? backup_why (why, DT_ERR_GAP, "%s", log.fault.text) : 0;
-    }
-    if (rc == 0) {
-        s_adopt (self, &log);
+        if (rc == 0) {
+            s_adopt (self, &log);
+        }
     }
     backup_log_close (&log);
     backup_manifest_deinit (&base);
@@ -212,6 +212,7 @@ static int s_write_piece (s_round_t *self, bool completes)
     if (s_store_piece (ship, piece)) {
         ship->count = piece->number;
         ship->is_last_empty = is_empty;
+        ship->written_bytes += piece->content.bytes;
         ship->reach_ms = completes ? self->began_ms : ship->reach_ms;
     } else {
         rc = backup_why (self->why, DT_ERR_IO, "cannot write to %s: %s", ship->path,

@@ -28,6 +28,7 @@ typedef struct {
     uint64_t count;                   // Of the pieces.
     bool is_last_empty;               // The last piece has no sections.
     uint64_t reach_ms;                // When the last complete round began; 0 before the first.
+    uint64_t written_bytes;           // Of all sections that were ever written by this object.
     struct backup_ship_group *groups; // Owned, and ordered by id.
     size_t groups_count;
     dt_buffer_t catalog; // As it was last written; empty if that is not known.

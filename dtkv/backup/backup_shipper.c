@@ -2,12 +2,14 @@
 
 #include <stdio.h>
 #include <sys/param.h>
+#include <sys/statvfs.h>
 
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_dir.h"
 
 enum {
     RETRY_MS = 1000,
+    FREE_PART = 10,
     QUIET_FAILURES =
         3,            // An election explains so many, and one member's gap need not be the group's.
     GRACE_MS = 10000, // The log is behind after two intervals and this.
@@ -72,6 +74,44 @@ static void s_note_failure (backup_shipper_t *self, int rc, const backup_why_t *
     }
 }
 
+static bool s_takes_too_much (backup_shipper_t *self)
+{
+    struct statvfs disk;
+    if (statvfs (self->store->path, &disk) != 0 || disk.f_bavail >= disk.f_blocks / FREE_PART) {
+        return false;
+    }
+    if (!self->has_measured) {
+        char path[BACKUP_STORE_PATH_BYTES];
+        self->has_measured = true;
+        self->measured_bytes = 0;
+        self->written_bytes = self->ship.written_bytes;
+        for (size_t at = 0; backup_store_next (self->store, &at, path);) {
+            self->measured_bytes += backup_log_bytes (path);
+        }
+    }
+    return self->measured_bytes + (self->ship.written_bytes - self->written_bytes) >
+           (uint64_t) disk.f_bavail * disk.f_frsize;
+}
+
+// The log that is being written can go only after a new backup.
+static int s_make_space (backup_shipper_t *self, const char *base_path, backup_why_t *why)
+{
+    char path[BACKUP_STORE_PATH_BYTES];
+    for (size_t at = 0; s_takes_too_much (self);) {
+        if (!backup_store_next (self->store, &at, path) || strcmp (path, base_path) == 0) {
+            return backup_why (why, DT_ERR_GAP, "the disk of backup-dir is nearly full");
+        }
+        if (backup_log_bytes (path) > 0) {
+            dt_log_warn (self->options->env, BACKUP_LOG_PART,
+                         "removing the log after the backup %s, because the disk is nearly full",
+                         path);
+            backup_log_remove (path);
+            self->has_measured = false;
+        }
+    }
+    return 0;
+}
+
 static void s_round (backup_shipper_t *self)
 {
     const backup_schedule_options_t *options = self->options;
@@ -79,7 +119,8 @@ static void s_round (backup_shipper_t *self)
     char path[BACKUP_STORE_PATH_BYTES];
     backup_why_t why;
     (void) snprintf (path, sizeof path, "%s/%s", self->store->path, self->base);
-    int rc = backup_ship_open (&self->ship, path, &why);
+    int rc = s_make_space (self, path, &why);
+    rc = rc ? rc : backup_ship_open (&self->ship, path, &why);
     if (rc == 0) {
         self->is_in_round = true;
         rc = backup_ship_round (&self->ship, options->begin_round (options->context), &why);
@@ -151,7 +192,8 @@ void backup_shipper_follow (backup_shipper_t *self)
     self->base_pause_ms = self->needs_base ? MIN (pause_ms, (int64_t) self->options->every_ms) : 0;
     self->base_ms = s_now_ms (self) + self->base_pause_ms;
     (void) snprintf (self->base, sizeof self->base, "%s", strrchr (path, '/') + 1);
-    self->needs_base = self->lacks_upload = false;
+    self->needs_base = self->has_measured = false;
+    self->lacks_upload = false;
     self->due_ms = self->upload_ms = self->gaps = 0;
 }
 

@@ -1,6 +1,9 @@
 // backup_shipper - when a node's schedule ships and uploads the log of its newest backup.
 //
 // It has no thread of its own. The schedule's thread calls it whenever that would wait.
+//
+// The log must not fill a disk, which may also be that of the data or of the next backup. If less than a tenth
+// is free, and the node's logs take more than that, they give way, the oldest first.
 
 #ifndef BACKUP_SHIPPER_H
 #define BACKUP_SHIPPER_H
@@ -20,6 +23,9 @@ typedef struct {
     uint32_t failures; // Of the latest rounds,
     uint32_t gaps;     // and how many of those in a row have found a gap.
     bool has_logged;   // Why they fail.
+
+    bool has_measured;                      // Since the last removal: the logs took this much,
+    uint64_t measured_bytes, written_bytes; // when the ship had written so much.
 
     bool needs_base;         // The log cannot be continued.
     int64_t base_ms;         // A backup is not taken early before this time,

@@ -519,6 +519,19 @@ const char *backup_store_newest (const backup_store_t *self, char path[BACKUP_ST
     return memcpy (path, found.text, strlen (found.text) + 1);
 }
 
+bool backup_store_next (const backup_store_t *self, size_t *at, char path[BACKUP_STORE_PATH_BYTES])
+{
+    const s_entry_t *list = (const s_entry_t *) self->entries.data;
+    while (*at < self->entries.bytes / sizeof *list) {
+        const s_entry_t *entry = &list[(*at)++];
+        if (!entry->is_kept && !entry->is_removed) {
+            memcpy (path, s_path (self, entry->name, "").text, BACKUP_STORE_PATH_BYTES);
+            return true;
+        }
+    }
+    return false;
+}
+
 int backup_store_add (backup_store_t *self, const backup_manifest_t *manifest,
                       char name[BACKUP_STORE_NAME_BYTES])
 {

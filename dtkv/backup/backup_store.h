@@ -71,6 +71,10 @@ int backup_store_open (backup_store_t *self);
 // Write the path of the newest backup into `path`, and return it. NULL if there is no backup.
 const char *backup_store_newest (const backup_store_t *self, char path[BACKUP_STORE_PATH_BYTES]);
 
+// Write the path of the next backup from position *at on that retention will remove in time, and advance
+// *at, which begins at 0. The oldest comes first. False at the end.
+bool backup_store_next (const backup_store_t *self, size_t *at, char path[BACKUP_STORE_PATH_BYTES]);
+
 // Give the complete backup in `unfinished` its name, durably.
 int backup_store_add (backup_store_t *self, const backup_manifest_t *manifest,
                       char name[BACKUP_STORE_NAME_BYTES]);

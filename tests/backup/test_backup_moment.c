@@ -317,7 +317,9 @@ static void s_check_exact (uint64_t time_ms, const int64_t balances[CROSS_GROUPS
             expected[transfer->to] += transfer->amount;
         }
     }
-    ck_assert_mem_eq (balances, expected, sizeof expected);
+    for (int i = 0; i < CROSS_GROUPS; i++) {
+        ck_assert_int_eq (balances[i], expected[i]);
+    }
 }
 
 // A wrong clock costs no more than its error, and no more than two rounds.

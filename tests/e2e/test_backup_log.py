@@ -171,6 +171,24 @@ def test_the_log_goes_on_after_a_group_is_removed(workspace):
     check("gap: no moment" in ctl_offline(workspace, "backup", "verify", str(folder)).text, "gap")
 
 
+def test_the_log_gives_way_before_it_fills_the_disk(workspace):
+    disk = workspace.directory("backups")
+    lib.mount_small(disk, 20)
+    try:
+        node, folder = shipping_node(workspace)
+        for _ in range(24):
+            node.ctl("put", "shop.large", "-", stdin=b"L" * 800000)
+            await_shipped(node)
+        node.wait_log("(?s)nearly full.* is complete.*removing the log after")
+        check("No space" not in node.log(), "the disk was never full")
+        put_and_ship(node, "late")
+        node.stop()
+        check_equal(len(scheduled_backups(folder)), 2, "backups")
+        check_equal(restored_value(workspace, folder), "late")
+    finally:
+        lib.run(["umount", "--lazy", disk])
+
+
 def test_an_upload_to_one_fixed_name_gets_only_backups(workspace):
     far = Path(workspace.path, "far.tar")
     node, _ = shipping_node(workspace, backup_upload=f"cat > {far}")

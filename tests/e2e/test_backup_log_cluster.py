@@ -3,6 +3,7 @@
 import random
 import re
 import threading
+from datetime import datetime, timedelta
 from pathlib import Path
 
 import lib
@@ -84,6 +85,28 @@ def test_every_moment_has_whole_transactions_and_moves(workspace):
         flags = re.search(r"--until \S+", said)[0].split()
     check_equal(read_bank(new.start()), total, "transfers")
     new.settle()
+
+
+def test_a_moment_in_the_middle_of_a_move_becomes_the_one_before_its_switch(workspace):
+    cluster, folder = shipping_cluster(workspace)
+    for group, node in (1, 1), (3, 2), (4, 3):
+        make_leader(cluster, group, node)
+    start = len(cluster.nodes[2].log())
+    cluster.ctl("move-subtree", "bank.east", "--to", "4", timeout="30s")
+    finished = cluster.nodes[2].wait_log(r"(\S+)Z .* the subtree has moved", start)[1]
+    await_shipped(cluster.nodes[1])
+    earlier = 0
+    for back_ms in range(40):
+        moment = datetime.fromisoformat(finished) - timedelta(milliseconds=back_ms)
+        asked = moment.isoformat(timespec="milliseconds")
+        words = ["backup", "restore", str(folder), "--until", f"{asked}Z", "--dry-run"]
+        ran = cluster.ctl(*words, env={"TZ": "UTC"})
+        # A restore replaces every topic, and warns of that.
+        check_equal([line.split()[1] for line in ran.lines], ["bank.east.paid."], f"at {asked}")
+        check_equal(ran.err.count("\n"), 2, f"the notes in {ran.err}")
+        earlier += re.search(r"the moment (\S{23})", ran.err)[1] < asked
+    if earlier == 0:
+        raise lib.Skipped("the switch took less than a millisecond")
 
 
 def test_shipping_that_falls_behind_raises_an_alarm(workspace):

@@ -231,6 +231,7 @@ def test_a_node_saves_groups_of_other_nodes_without_a_client_key(workspace: Work
     taker.restart(backup_dir=folder, backup_every="1s", backup_keep=99, backup_encrypt_to=public)
     for node in (taker, apart):
         _await(node, "scheduled_backups_total")
+        _await(node, "scheduled_backup_log_timestamp_seconds")
         (backup,) = folder.glob(f"*-node{node.settings['node_id']}-*-1")
         manifest = json.loads((backup / "manifest.json").read_text())
         check_equal(len(manifest["groups"]), 2, f"groups in {backup.name}")
