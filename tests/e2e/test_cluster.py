@@ -198,7 +198,7 @@ def test_rotten_log_of_a_running_group_is_repaired_under_its_leader(work):
 
 
 def test_rotten_snapshots_are_replaced_by_the_leaders(work):
-    cluster = Cluster(work, snapshot_after="1MiB", segment_size="1MiB").start()
+    cluster = Cluster(work, snapshot_after="1MiB", segment_size="1MiB", past_age="0").start()
     value = work.file("value", b"x" * 100000)
     for i in range(150):  # more than the log keeps
         cluster.ctl("put", f"big{i % 20}", "--file", value)

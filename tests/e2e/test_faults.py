@@ -353,10 +353,18 @@ def test_flipped_bits_are_found_and_never_served(workspace):
         refused(node, 9, "corrupt" if path != hard_state else "hard_state")
         shutil.rmtree(node.data_dir)
         shutil.copytree(copy, node.data_dir)
-    # Every snapshot damaged: refused. Only the newest: the one before and the log may still do.
-    for path in snapshots:
-        damage(path, os.path.getsize(path) // 2)
-    refused(node, 9, "snapshot")
+    # Every snapshot damaged: refused, unless the past reaches back to the log's first entry.
+    for has_past in (False, True):
+        for path in snapshots:
+            damage(path, os.path.getsize(path) // 2)
+        if has_past:
+            check_equal(len(node.start().ctl("get", "k7").out), 1000)
+            node.stop()
+        else:
+            os.remove(min(glob.glob(os.path.join(group, "log/*.log"))))
+            refused(node, 9, "snapshot")
+            shutil.rmtree(node.data_dir)
+            shutil.copytree(copy, node.data_dir)
     shutil.rmtree(node.data_dir)
     shutil.copytree(copy, node.data_dir)
     node.start()

@@ -140,6 +140,10 @@ def test_whatever_file_is_damaged_the_others_come_back(workspace: lib.Workspace)
     old.start()
     old.ctl("snapshot", "take")
     old.stop()
+    check_equal(_salvaged(old, "newest snapshot, with a past", _snapshots(old)[-1]), 400)
+    old.start(past_age="0")
+    lib.until(lambda: len(_log(old)) == 1, "the past has gone")
+    old.stop()
     check_equal(_salvaged(old, "newest snapshot", _snapshots(old)[-1]), 100)
 
 
