@@ -3,7 +3,7 @@
 foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota quota_mounts restore service settings shell sleep slow stalled_disk start_stop
               handshakes key_changes topics_http queues_http publishing_http
               apply types founders backup_cluster backup_replace
-              dtctl_programs front_ends removals undo
+              dtctl_programs front_ends removals
               backup_distance backup_log backup_log_cluster backup_schedule overview
               any_name take_over presets deps
               advice first_use indexes group_guards
@@ -38,7 +38,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               turns topics queues versions
               wire topics_faults topics_large backup_publishing
               restore_topics backup_time
-              backup_protocol backup_topics audit_acts revocation secrets)
+              backup_protocol backup_topics audit_acts revocation secrets undo)
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})

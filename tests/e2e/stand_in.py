@@ -28,8 +28,8 @@ LIMITS = {
 MEMBERS_ID = 0xFFFFFFFE
 NOT_FOUND, UNKNOWN_GROUP = 2, 67
 
-# What is answered to an operation with a body: [ code, body ]; None: nothing; SystemExit: the node dies.
-Answer = Callable[[int, object], tuple[int, object] | None]
+# What is answered to an operation with a body: [ code, body, extras ? ]; None: nothing; SystemExit: the node dies.
+Answer = Callable[[int, object], tuple[object, ...] | None]
 
 
 class StandIn:
@@ -79,7 +79,7 @@ class StandIn:
             return False
         if answer:
             self._socket.send_multipart(
-                [*route, msgpack.packb([number, answer[0], 5, answer[1]], use_bin_type=True)]
+                [*route, msgpack.packb([number, answer[0], 5, *answer[1:]], use_bin_type=True)]
             )
         return True
 

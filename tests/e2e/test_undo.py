@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
 import time
 from datetime import datetime, timezone
+from typing import Any
 
 import lib
 from helpers.console import JSON, Http
 from lib import Node, Workspace, check, check_equal
+from stand_in import StandIn
 
+BUSY, CLIENT_REQ_ERROR, REASON, REPLAYING = 70, 15, 8, 292
 SHOP = {"name": "shop", "db": {"port": 5432, "host": "db1", "password": "hunter2"}, "on": [True]}
 
 
@@ -118,6 +122,46 @@ def test_other_replicas_are_asked_before_a_time_is_refused(workspace: Workspace)
     check(earliest > then, refusal)
     cluster.ctl("log", "k", "--since", earliest)
     check(re.search(r"^past_from +\d{4}-.* ago\)$", leader.ctl("status").text, re.M), "status")
+
+
+def test_kept_versions_answer_for_a_time_that_the_log_has_lost(workspace: Workspace) -> None:
+    node = workspace.node(past_age="0", history_bytes_max="128KiB")
+    open_shop(workspace, node)
+    node.ctl("versions", "shop", "--count", "5")
+    node.ctl("put", "shop.name", "good")
+    then = now()
+    node.ctl("put", "shop.name", "bad")
+    lose_history(node, "other")
+    node.ctl("snapshot", "take")
+    check_equal(node.ctl("log", "shop", "--since", then).lines[1:], ["~ shop.name\tgood\tbad"])
+    check("earliest time" in node.ctl("get", "--at", then, "shop.name", code=1).err, "a refusal")
+    node.ctl("revert", "shop", then)
+    check_equal(node.ctl("get", "shop.name").lines, ["good"])
+
+
+def test_a_replay_may_take_longer_than_the_default_timeout(workspace: Workspace) -> None:
+    ready = time.monotonic() + 6.5
+
+    def replay(_operation: int, _body: object) -> tuple[object, ...]:
+        time.sleep(0.1)
+        return (BUSY, None, {REASON: REPLAYING}) if time.monotonic() < ready else (0, [0, b"old"])
+
+    with contextlib.closing(StandIn(replay)) as node:
+        get = [workspace.program("dtctl"), "-e", node.endpoint, "get", "k", "--at", "1m ago"]
+        check("longer --timeout" in lib.run([*get, "-t", "500ms"], code=6).err, "it gives up")
+        check_equal(lib.run(get).lines, ["old"])
+
+
+def test_a_node_of_the_last_release_refuses_a_time(workspace: Workspace) -> None:
+    """Such a node finds no change since a start in its future, but refuses an end there."""
+
+    def answer(_operation: int, body: Any) -> tuple[object, ...]:
+        return (CLIENT_REQ_ERROR, None) if body[2] > 5 else (0, [[], None, []])
+
+    with contextlib.closing(StandIn(answer)) as node:
+        for command in ("diff", "k"), ("revert", "k"), ("log", "k", "--since"):
+            ran = lib.run([workspace.program("dtctl"), "-e", node.endpoint, *command, "1m ago"], 2)
+            check("0.6.0" in ran.err, ran.err)
 
 
 def test_http_takes_a_time(workspace: Workspace) -> None:

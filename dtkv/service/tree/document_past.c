@@ -56,7 +56,7 @@ static int s_probe (s_choice_t *self, uint64_t index)
 static int s_probe_versions (const s_choice_t *self, dt_versions_diff_t diff)
 {
     const dt_call_options_t options = self->caller->options (self->caller, 0);
-    return self->use == DOCUMENT_PAST_CHILDREN || self->use == DOCUMENT_PAST_SUBTREE
+    return self->use != DOCUMENT_PAST_DIFF && self->use != DOCUMENT_PAST_LOG
                ? DT_NOT_FOUND
                : dt_client_versions_diff (self->caller->client, self->path, diff, &options, NULL);
 }
@@ -128,9 +128,7 @@ static int s_choose_plain (s_choice_t *self, uint64_t *index, uint64_t *end)
         dt_result_reason (self->result) == DT_REASON_FOREIGN_INDEX) {
         return 0;
     }
-    const int kept = self->use == DOCUMENT_PAST_DIFF
-                         ? s_probe_versions (self, (dt_versions_diff_t){.index = *index})
-                         : DT_NOT_FOUND;
+    const int kept = s_probe_versions (self, (dt_versions_diff_t){.index = *index});
     if (kept == DT_SUCCESS) {
         return 0;
     }

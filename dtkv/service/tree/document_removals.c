@@ -169,5 +169,6 @@ int document_removals_each (service_caller_t *caller, dt_bytes_t path, document_
     return caller->refuse (caller, SERVICE_NOT_FOUND,
                            "the history shows no removal at this path. Check the path, and try "
                            "the directory above it. If the history does not reach back to the "
-                           "removal, or was too small for it, use dtctl backup restore");
+                           "removal, or was too small for it, use dtctl log --since, or else "
+                           "dtctl backup restore");
 }
