@@ -13,7 +13,7 @@ dt_library (dt_raft
             hosting/raft_calls_stop.c hosting/raft_calls_thread.c hosting/raft_calls_trust.c
             hosting/raft_keeper_hubs.c hosting/raft_keeper_rules.c
             group/raft_group_addresses.c
-            group/raft_group_backup.c group/raft_group_log_read.c
+            group/raft_group_backup.c group/raft_group_log_read.c group/raft_group_erasure.c
             machine/raft_machine_calls.c machine/raft_machine_held.c machine/raft_machine_pacing.c machine/raft_machine_reads.c machine/raft_turns.c
             machine/raft_machine_disk.c machine/raft_machine_report.c snapshot/raft_snapshot_resume.c
             node/raft_node_inspect.c

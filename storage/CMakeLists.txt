@@ -23,6 +23,7 @@ dt_library (dt_storage
             log/log_segment.c
             log/log_spare.c
             log/log_store.c
+            log/log_store_erase.c
             log/log_store_flush.c
             log/log_store_read.c
             log/log_store_trim.c
@@ -57,7 +58,7 @@ set_target_properties (dt_storage_sim PROPERTIES INTERFACE_DT_SIMULATED ON COMPA
 
 # The actor that owns a group's log and hard state.
 dt_library (dt_storage_actor
-    SOURCES node/disk_reserve_actor.c log/log_writer_actor.c log/log_writer_actor_disk.c log/log_writer_actor_open.c log/log_writer_actor_past.c
+    SOURCES node/disk_reserve_actor.c log/log_writer_actor.c log/log_writer_actor_disk.c log/log_writer_actor_open.c log/log_writer_actor_past.c log/log_writer_actor_erase.c
     LINK dt_storage dt_actors)
 
 # The node's disk: calls suspend fibers.

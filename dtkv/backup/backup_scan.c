@@ -204,7 +204,8 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
     }
     self->group.is_tree = true;
     self->nodes_left = header.nodes;
-    parser->skipped = header.remotes_bytes; // These records name no mount point of this tree.
+    // These records name no mount point of this tree.
+    parser->skipped = header.erasures_bytes + header.remotes_bytes;
     return header.migration_bytes > 0 ? s_expect (parser, s_on_migration, header.migration_bytes)
                                       : s_expect (parser, s_on_record, DTKV_NODE_BYTES);
 }

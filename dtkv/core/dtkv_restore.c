@@ -19,6 +19,7 @@
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/tree/dtkv_erasures.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
@@ -108,7 +109,7 @@ static dtkv_loading_t s_loading (const dtkv_restore_t *self)
 bool dtkv_restore_heads_fit (const dtkv_header_t *header)
 {
     const uint64_t bytes_max = DTKV_SUM (DTKV_SAVING_ORDER, hooks->head_bytes_max, header);
-    return header->remotes_bytes <= bytes_max &&
+    return header->erasures_bytes <= DTKV_ERASURES_BYTES_MAX && header->remotes_bytes <= bytes_max &&
            header->migration_bytes <= bytes_max - header->remotes_bytes;
 }
 
@@ -135,19 +136,25 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
         return taken;
     }
     if (self->header.forgotten > self->header.applied_index ||
+        self->header.erased > self->header.forgotten ||
         !dtkv_restore_heads_fit (&self->header)) {
         return DT_ERR_CORRUPT;
     }
-    const size_t whole = (size_t) taken + self->header.remotes_bytes + self->header.migration_bytes;
+    const msgpack_slice_t erasures = {data + taken, self->header.erasures_bytes};
+    const size_t whole = (size_t) taken + erasures.bytes + self->header.remotes_bytes + self->header.migration_bytes;
     if (bytes < whole) {
         return 0;
     }
-    if (dtkv_restore_heads (self->store, &self->header, data + taken) != 0) {
+    if (!dtkv_erasures_are_sound (erasures, self->header.applied_index) ||
+        dtkv_restore_heads (self->store, &self->header, erasures.data + erasures.bytes) != 0) {
         return DT_ERR_CORRUPT;
     }
     self->store->applied_index = self->header.applied_index;
     self->store->history.floor = self->store->history_start = self->header.applied_index;
     self->store->tree.forgotten = self->header.forgotten;
+    self->store->tree.erased = self->header.erased;
+    self->store->tree.erasure_index = self->header.applied_index;
+    dt_buffer_append (&self->store->tree.erasures, erasures.data, erasures.bytes);
     self->store->restored_ms = self->header.restored_ms;
     self->store->cluster_time_ms = self->header.cluster_time_ms;
     dtkv_store_agree (self->store, &self->header.agreed);

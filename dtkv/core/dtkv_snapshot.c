@@ -135,6 +135,8 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .agreed = store->agreed,
         .attached = dtkv_store_attaches (store),
         .forgotten = store->tree.forgotten,
+        .erased = store->tree.erased,
+        .erasures_bytes = store->tree.erasures.bytes,
         .restored_ms = store->restored_ms,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,
@@ -143,13 +145,15 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     };
     self->header.nodes += dt_planted (DT_PLANTED_SNAPSHOT_UNLOADABLE) ||
                           dt_planted (DT_PLANTED_SNAPSHOT_CHECK_IGNORED);
-    if (store->agreed.sessions_max > 0 || store->restored_ms > 0) {
+    if (store->agreed.sessions_max > 0 || store->restored_ms > 0 || store->tree.erased > 0 ||
+        store->tree.erasures.bytes > 0) {
         dtkv_header_require (&self->header, DTKV_SNAPSHOT_LEVEL_13);
     }
     DTKV_CALL (DTKV_SAVING_ORDER, format, store, &self->header);
     dt_assert (self->header.required <= DTKV_SNAPSHOT_NEWEST);
+    dt_buffer_append (&self->heads, store->tree.erasures.data, store->tree.erasures.bytes);
     DTKV_CALL (DTKV_SAVING_ORDER, hooks->write_head, store, &self->heads);
-    self->header.migration_bytes = self->heads.bytes - self->header.remotes_bytes;
+    self->header.migration_bytes = self->heads.bytes - self->header.erasures_bytes - self->header.remotes_bytes;
     self->digest = dtkv_store_digest (store);
     DTKV_CALL (DTKV_SAVING_ORDER, begin_save, store);
     store->snapshot = self;

@@ -20,9 +20,16 @@ static uint64_t s_agreed (const dtkv_store_t *self)
                : dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0);
 }
 
+static uint64_t s_erasures (const dtkv_tree_t *tree)
+{
+    return tree->erased == 0 && tree->erasures.bytes == 0
+               ? 0
+               : dtkv_digest_words (&(uint64_t){tree->erased}, 1, tree->erasures.data, tree->erasures.bytes);
+}
+
 static uint64_t s_beside_nodes (const dtkv_store_t *self)
 {
-    return s_agreed (self) + dt_hash_mix (self->tree.forgotten) +
+    return s_agreed (self) + dt_hash_mix (self->tree.forgotten) + s_erasures (&self->tree) +
            DTKV_SUM (DTKV_ENTRY_ORDER, digest, self);
 }
 

@@ -75,8 +75,10 @@ static bool s_decode_marked (const dtkv_store_t *self, const raft_past_query_t *
 // Whether a longer history could change the outcome of the last read.
 static bool s_lacks_history (const dtkv_store_t *self, int code)
 {
-    return code == DTKV_COMPACTED &&
-           protocol_why_reason (self->why, code) != PROTOCOL_REASON_BEFORE_MOVE;
+    const int reason = code == DTKV_COMPACTED ? protocol_why_reason (self->why, code) : 0;
+    // A store itself gives the second reason only after an erasure.
+    return code == DTKV_COMPACTED && reason != PROTOCOL_REASON_BEFORE_MOVE &&
+           reason != PROTOCOL_REASON_BEFORE_PAST;
 }
 
 bool dtkv_store_wants_replay (const dtkv_store_t *self, const raft_past_query_t *query, int code,

@@ -724,6 +724,11 @@ uint64_t dtkv_machine_index_offset (const dt_machine_t *self)
                : 0;
 }
 
+uint64_t dtkv_machine_erasure (const dt_machine_t *self)
+{
+    return dtkv_machine_is (self) ? dtkv_store_tree (s_of_const (self)->store)->erased : 0;
+}
+
 bool dtkv_machine_is_sharded (const dt_machine_t *self)
 {
     const dtkv_tree_t *tree =

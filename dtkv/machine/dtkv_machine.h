@@ -88,6 +88,7 @@ uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
 
 // Whether the group has mount points, or has jumped to a range of indexes as a mounted group does.
 bool dtkv_machine_is_sharded (const dt_machine_t *self);
+uint64_t dtkv_machine_erasure (const dt_machine_t *self); // As in raft_machine_talk_t.
 bool dtkv_machine_restores_other_digest (const dt_machine_t *self, uint64_t digest);
 
 // What replies say about a tracked path. All 0 for a machine of another kind.

@@ -183,6 +183,10 @@ void raft_core_catch_up_at (raft_core_t *self, uint64_t rate);
 // sends a TICK at least once a second.
 void raft_core_set_machine_stalled (raft_core_t *self, bool is_stalled);
 
+// From the next event on, work towards a snapshot that covers this entry. Then emit a COMPACT that covers
+// it too, even if other nodes still need those entries.
+void raft_core_erase (raft_core_t *self, raft_index_t index);
+
 // The group's time in ms as far as this node knows it, to tell people how long something lives.
 uint64_t raft_core_time_ms (const raft_core_t *self);
 

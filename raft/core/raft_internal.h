@@ -316,6 +316,7 @@ typedef struct {
     uint32_t rejections; // Snapshots that the machine has rejected since the last good one.
     raft_index_t bad_index; // The file of this snapshot cannot be used any more; or 0.
     raft_index_t unreadable; // The log cannot be read at this applied entry; or 0.
+    raft_index_t erase_index; // See raft_core_erase; 0 once that is done.
 } raft_snapshot_t;
 
 // See raft_revival.c.

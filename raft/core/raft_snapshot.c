@@ -124,7 +124,9 @@ static bool s_is_due (const raft_core_t *self)
 {
     const raft_core_options_t *options = &self->options;
     uint64_t entries = self->handed - self->snapshot.index;
-    if (s_is_bad (self) || s_can_replace_damaged (self)) {
+    const raft_index_t erased = self->snapshot.erase_index;
+    if (s_is_bad (self) || s_can_replace_damaged (self) ||
+        (self->snapshot.index < erased && self->handed >= erased)) {
         return true;
     }
     if (s_is_scarce (self)) {
@@ -148,8 +150,24 @@ static bool s_is_wanted (const raft_core_t *self)
            s_is_possible (self) && s_is_due (self);
 }
 
+void raft_core_erase (raft_core_t *self, raft_index_t index)
+{
+    self->snapshot.erase_index = index;
+}
+
+static void s_finish_erasure (raft_core_t *self, raft_effects_t *effects)
+{
+    raft_log_compact (self->log, self->snapshot.erase_index);
+    self->snapshot.erase_index = 0;
+    raft_effects_add (effects, RAFT_EFFECT_COMPACT)->compact.index = raft_log_first (self->log) - 1;
+}
+
 void raft_snapshot_settle (raft_core_t *self, raft_effects_t *effects)
 {
+    if (self->snapshot.erase_index > 0 && self->snapshot.index >= self->snapshot.erase_index &&
+        self->role != RAFT_FAILED && !self->stopping) {
+        s_finish_erasure (self, effects);
+    }
     if (self->now_ns >= self->snapshot.retry_at_ns && s_is_wanted (self)) {
         s_begin (self, effects);
     }

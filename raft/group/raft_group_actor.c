@@ -320,6 +320,7 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
               });
     raft_group_tell_leadership (self);
     raft_group_replay_more (self);
+    raft_group_see_erasure (self, applied->erasure);
     raft_orphans_on_applied (self);
     if (applied->may_want_copies) {
         raft_copies_ask (self, applied->may_want_copies == RAFT_COPIES_URGENT);
@@ -419,6 +420,12 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         break;
     case LOG_WRITER_RESET_DONE:
         raft_group_on_reset (self);
+        break;
+    case LOG_WRITER_SEALED:
+        raft_group_on_sealed (self, ((log_writer_index_t *) message)->index);
+        break;
+    case SNAPSHOT_ERASED:
+        raft_group_on_snapshots_erased (self, ((snapshot_erase_t *) message)->index);
         break;
     case LOG_WRITER_FULL:
         raft_group_step (self, &(raft_event_t){

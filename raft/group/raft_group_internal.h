@@ -125,6 +125,7 @@ struct raft_group {
     uint64_t replay_next, replay_last; // still to be read; next > last: no replay
     uint64_t applied;                  // the machine reported
     uint64_t sharded_index;            // The same as clients see it; 0 unless the machine is sharded.
+    uint64_t erasure;                  // The last one that the log writer was told of.
     uint64_t replay_behind;            // The last entry before the latest read.
     bool replay_reading;               // a read is on its way
     bool log_failed;                   // it said so, and answers nothing any more
@@ -302,6 +303,11 @@ bool raft_group_take_queued_snapshots (raft_group_t *self);
 void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect);
 void raft_group_on_snapshot_unusable (raft_group_t *self, snapshot_reuse_t *reuse);
 void raft_group_on_backed_up (raft_group_t *self, const snapshot_backed_up_t *backed_up);
+
+// raft_group_erasure.c: its steps, in order.
+void raft_group_see_erasure (raft_group_t *self, uint64_t id);
+void raft_group_on_sealed (raft_group_t *self, uint64_t index);
+void raft_group_on_snapshots_erased (raft_group_t *self, uint64_t index);
 
 // raft_group_peers.c: other nodes, and snapshots to and from them.
 void raft_group_on_peer (raft_group_t *self, peer_message_t *message);

@@ -170,6 +170,7 @@ typedef struct {
     uint64_t index_offset; // as raft_machine_talk_t says, after that entry
     uint64_t wall_due_ms;  // The same; UINT64_MAX if the machine has no such deadline.
     bool is_sharded;       // As raft_machine_talk_t says, after that entry.
+    uint64_t erasure;      // Likewise.
     bool stopped;         // the machine cannot carry out the next one
     bool is_on_disk;      // Then its files are the likely cause.
     uint64_t mark_index;  // what the state was lately: after this entry, 0: not said,

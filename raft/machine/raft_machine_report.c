@@ -42,6 +42,7 @@ void raft_machine_tell_applied (raft_machine_host_t *self, bool stopped)
     applied->wall_due_ms = s_wall_due_ms (self);
     applied->index_offset = raft_machine_index_offset (self);
     applied->is_sharded = self->talk.is_sharded && self->talk.is_sharded (self->machine);
+    applied->erasure = self->talk.erasure ? self->talk.erasure (self->machine) : 0;
     applied->stopped = stopped;
     applied->is_on_disk = self->disk != NULL;
     applied->may_want_copies =

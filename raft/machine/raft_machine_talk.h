@@ -80,6 +80,8 @@ typedef struct {
     uint64_t (*index_offset) (const dt_machine_t *machine);
     // Whether clients may come with the indexes of other groups (protocol_index.h).
     bool (*is_sharded) (const dt_machine_t *machine);
+    // The id of the last entry that has asked for all earlier states to leave the files; 0: none has.
+    uint64_t (*erasure) (const dt_machine_t *machine);
     // What the reply to a request with this net_request_t.tracked_id says about the present state.
     protocol_changed_t (*changed) (const dt_machine_t *machine, uint64_t tracked_id);
     // How a machine keeps its state in files of its own.

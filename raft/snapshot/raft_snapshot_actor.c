@@ -48,6 +48,9 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (snapshot_origin_t);
     case SNAPSHOT_KEEP:
         return sizeof (snapshot_keep_t);
+    case SNAPSHOT_ERASE:
+    case SNAPSHOT_ERASED:
+        return sizeof (snapshot_erase_t);
     case SNAPSHOT_TRIM:
         return sizeof (snapshot_trim_t);
     case SNAPSHOT_LOADED:
@@ -118,11 +121,16 @@ static int s_prune_once (raft_snapshots_t *self)
     if (needed == LISTED_MAX) {
         return 0; // how many more are needed is not known
     }
-    unsigned keep = raft_snapshots_lack_room (self) ? 1 : self->options.keep;
+    const bool erases = self->base >= self->erased && count > 0 &&
+                        infos[(count < LISTED_MAX ? count : LISTED_MAX) - 1].index < self->erased;
+    if (erases) {
+        raft_snapshot_past_end (self, self->erased);
+    }
+    unsigned keep = erases || raft_snapshots_lack_room (self) ? 1 : self->options.keep;
     keep = needed > keep ? needed : keep;
     raft_snapshot_past_review (self);
     uint64_t spared[LOG_BASES_MAX + 1] = {self->kept.index};
-    size_t spared_count = fiber_now_ns () < self->kept.until_ns;
+    size_t spared_count = fiber_now_ns () < self->kept.until_ns && self->kept.index >= self->erased;
     for (uint32_t i = 0; i < self->past.count; i++) {
         spared[spared_count++] = self->past.bases[i].log.index;
     }
@@ -207,6 +215,7 @@ static void s_handle (raft_snapshots_t *self, actor_message_t *message)
     }
     switch (message->type) {
     case SNAPSHOT_LOAD:
+    case SNAPSHOT_ERASE:
     case MACHINE_OPENED:
     case MACHINE_RESTORED:
     case MACHINE_SNAPSHOT_BEGUN:

@@ -33,9 +33,11 @@ enum {
     SNAPSHOT_ORIGIN,     // snapshot_origin_t: not answered
     SNAPSHOT_KEEP,       // snapshot_keep_t: not answered
     SNAPSHOT_TRIM,       // snapshot_trim_t, from the actor `past`: not answered
+    SNAPSHOT_ERASE,      // snapshot_erase_t: answered by SNAPSHOT_ERASED
     // Snapshot actor to group.
     SNAPSHOT_LOADED = 450, // snapshot_loaded_t
     SNAPSHOT_SAVED,        // snapshot_saved_t
+    SNAPSHOT_ERASED,       // snapshot_erase_t
     SNAPSHOT_BACKED_UP,    // snapshot_backed_up_t
     SNAPSHOT_SENT,         // snapshot_sent_t
     SNAPSHOT_RECEIVED,     // snapshot_received_t
@@ -62,6 +64,12 @@ typedef struct {
     actor_message_t message;
     uint64_t index;
 } snapshot_keep_t;
+
+// The snapshots before this entry go: before the answer if there is a later one, or else once there is.
+typedef struct {
+    actor_message_t message;
+    uint64_t index;
+} snapshot_erase_t;
 
 // Drop the past that is too old, and more until it takes less than the limit.
 typedef struct {

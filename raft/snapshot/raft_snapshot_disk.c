@@ -514,12 +514,23 @@ static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *rest
 
 // --- the fiber -----------------------------------------------------------------------------------
 
+static void s_on_erase (raft_snapshots_t *owner, snapshot_erase_t *erase)
+{
+    owner->erased = erase->index;
+    raft_snapshots_see_error (owner, raft_snapshots_prune (owner));
+    erase->message.type = SNAPSHOT_ERASED;
+    actor_answer (owner->actor, owner->group, &erase->message);
+}
+
 static void s_handle (snapshot_disk_t *self, actor_message_t *message)
 {
     switch (message->type) {
     case SNAPSHOT_LOAD:
         s_on_load (self, (snapshot_load_t *) message);
         break;
+    case SNAPSHOT_ERASE:
+        s_on_erase (self->snapshots, (snapshot_erase_t *) message);
+        return;
     case MACHINE_OPENED:
         s_on_opened (self, (machine_open_t *) message);
         break;

@@ -47,6 +47,7 @@ struct raft_snapshots {
     actor_t *net;                     // the same; may be NULL
     snapshot_store_t *store;          // NULL until the first SNAPSHOT_LOAD
     uint64_t base;                    // index of what the group stands on: loaded or saved last
+    uint64_t erased;                  // Of the last snapshot_erase_t; or 0.
     uint64_t origin;                  // Of the snapshots that it receives.
     bool pruning, prune_again;        // one fiber prunes, another wanted to
     bool disk_failed;                 // the group was told so

@@ -125,6 +125,24 @@ int log_spares_limit (log_spares_t *self, uint32_t max)
     return rc;
 }
 
+int log_spares_delete (log_spares_t *self)
+{
+    dt_assert (!self->stepping);
+    if (self->begun) {
+        self->begun = false;
+        s_add (&self->ready, &self->ready_count, &self->next);
+    }
+    while (self->ready_count > 0) {
+        const log_spare_t spare = s_remove_ready (self, 0);
+        s_add (&self->used, &self->used_count, &(log_spare_t){.number = spare.number});
+        (void) spare.file->ops->close (spare.file); // nothing depends on its content
+    }
+    const uint32_t max = self->max;
+    const int rc = log_spares_limit (self, 0);
+    self->max = max;
+    return rc;
+}
+
 // Open the next file and give it its size: that it has, if that is not less than `least`, else
 // `bytes`.
 static int s_begin (log_spares_t *self, uint32_t least, uint32_t bytes, log_spare_t *spare)

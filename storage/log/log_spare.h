@@ -79,6 +79,9 @@ int log_spares_resize (log_spares_t *self, uint32_t least_bytes, uint32_t segmen
 // Keep so many spares at most from now on; used ones above that are removed. 0, or the error of it.
 int log_spares_limit (log_spares_t *self, uint32_t max);
 
+// Delete all spares. No step may be in progress. The directory is not synced.
+int log_spares_delete (log_spares_t *self);
+
 // Go on making the next spare, from a used file if there is one, by a piece. It is ready
 // once it is done; if it is needed `soon`, once least_bytes are, and ends there. Suspends;
 // every other call may come in between. DT_ERR_NO_SPACE leaves no half-made file.

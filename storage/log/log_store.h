@@ -198,6 +198,19 @@ int log_store_truncate_prefix (log_store_t *self, uint64_t upto_index);
 // DT_ERR_NO_SPACE: no room for a new segment; nothing was dropped.
 int log_store_reset (log_store_t *self, uint64_t index, uint64_t term);
 
+// --- erasing -------------------------------------------------------------------------------------
+
+// Flush, delete the spares, and go on in a new file. The files so far are never recycled. It is a writer
+// call like log_store_reset. DT_ERR_AGAIN, DT_ERR_NO_SPACE: try again later.
+int log_store_begin_erasure (log_store_t *self);
+
+// Once those files have been dropped and deleted: delete the torn tails too, and note the id durably.
+// DT_ERR_AGAIN, DT_ERR_NO_SPACE: try again later.
+int log_store_end_erasure (log_store_t *self, uint64_t id);
+
+// Read the id that was noted last; 0 if there is none.
+uint64_t log_store_last_erasure (const log_store_t *self);
+
 // --- reading -------------------------------------------------------------------------------------
 
 // Read durable entries from .. at most max_index into a new batch (one reference, the caller's):

@@ -69,6 +69,7 @@ struct log_store {
     log_index_t index;     // of all entries, pending ones included
     log_numbers_t configs; // The indexes of the CONFIG entries that recovery verified.
     log_spares_t spares;
+    uint64_t erased_seq; // The files of the segments up to this one are not recycled.
     uint32_t spares_max; // as the options say
     bool is_short;       // the disk is: no files are kept for recycling
     log_bulk_t bulk;     // What the recent flushes were like.

@@ -25,7 +25,8 @@ static int s_remove (log_store_t *self, log_segment_t *segment, uint64_t *retire
     }
     if (rc == 0) {
         log_segment_path (path, self->directory, segment->header.seq);
-        rc = log_spares_retire (&self->spares, path, retired);
+        rc = segment->header.seq > self->erased_seq ? log_spares_retire (&self->spares, path, retired)
+                                                    : self->vfs->ops->unlink (self->vfs, path);
         rc = rc ? log_store_fail (self, rc, "removing a segment") : 0;
     }
     free (segment);

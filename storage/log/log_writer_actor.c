@@ -1,6 +1,7 @@
 #include "storage/log/log_writer_actor.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
@@ -26,6 +27,8 @@ static size_t s_message_bytes (uint16_t type)
     case LOG_WRITER_TRUNCATE:
     case LOG_WRITER_COMPACT:
     case LOG_WRITER_NOTE:
+    case LOG_WRITER_ERASE:
+    case LOG_WRITER_SEALED:
         return sizeof (log_writer_index_t);
     case LOG_WRITER_REPAIRED:
         return sizeof (actor_message_t);
@@ -165,6 +168,7 @@ static int s_cut (log_writer_t *self, const log_cut_t *cut)
             atomic_load (&self->hurry)) {
             self->cut_waits = false;
             log_writer_prepare (self); // it tells that there is room again
+            log_writer_erasure_on_cut (self);
             return rc;
         }
         self->cut_waits = true;
@@ -386,7 +390,11 @@ static void s_handle (log_writer_t *self, actor_message_t *message)
         break;
     case LOG_WRITER_COMPACT:
         self->unneeded = ((log_writer_index_t *) message)->index;
+        log_writer_erasure_on_compact (self);
         log_writer_compact (self);
+        break;
+    case LOG_WRITER_ERASE:
+        log_writer_on_erase (self, ((log_writer_index_t *) message)->index);
         break;
     case LOG_WRITER_RETAIN:
         free (self->retain);
@@ -415,6 +423,11 @@ static void s_write_what_piled_up (log_writer_t *self)
 {
     if (self->persist && !self->failed) {
         s_write_hard_state (self);
+    }
+    if (self->erasure.stage != LOG_ERASURE_NONE &&
+        fiber_now_ns () >= log_writer_erasure_due_ns (self)) {
+        s_await_flushers (self);
+        log_writer_erase (self);
     }
     if (self->dirty && !self->failed && fiber_now_ns () >= self->retry_ns) {
         s_start_flusher (self);
@@ -455,7 +468,8 @@ static void s_run (void *argument)
     log_writer_t *self = argument;
     for (;;) {
         actor_message_t *message;
-        int rc = actor_receive (self->actor, &message, s_deadline_ns (self));
+        int rc = actor_receive (self->actor, &message,
+                                MIN (s_deadline_ns (self), log_writer_erasure_due_ns (self)));
         if (rc == DT_ERR_CLOSED) {
             break;
         }

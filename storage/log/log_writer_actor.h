@@ -59,6 +59,8 @@ enum {
                          // the hard state's commit
     LOG_WRITER_RETAIN,   // log_writer_retain_t: answered by RETAINED when the log is open, and
                          // again after each RESET
+    LOG_WRITER_ERASE,    // log_writer_index_t with an id: delete all present files, unless that was
+                         // done for this id. Answered by SEALED, and again if a cut passes it
     // Log writer to owner.
     LOG_WRITER_OPENED = 150, // log_writer_opened_t
     LOG_WRITER_APPENDED,     // log_writer_appended_t
@@ -69,6 +71,7 @@ enum {
     LOG_WRITER_STALLED,      // log_writer_stalled_t: a write takes too long, or has made progress
     LOG_WRITER_FAILED,       // log_writer_failed_t: final; after it come READ_DONEs at most
     LOG_WRITER_RETAINED,     // log_writer_retained_t
+    LOG_WRITER_SEALED,       // log_writer_index_t: those files go after a COMPACT up to here
 };
 
 typedef struct {

@@ -4,6 +4,7 @@
 //     log_writer_actor_open.c   recovery of log and hard state, and what the owner is told of it
 //     log_writer_actor_disk.c   how the disk is: full, stalled, failed; segments prepared ahead
 //     log_writer_actor_past.c   what is compacted, and what stays for the past
+//     log_writer_actor_erase.c  erasures
 
 #ifndef LOG_WRITER_ACTOR_INTERNAL_H
 #define LOG_WRITER_ACTOR_INTERNAL_H
@@ -18,6 +19,21 @@
 #define LOG_WRITER_FULL_RETRY_NS (500 * INT64_C (1000000))
 
 enum { WRITES_MAX = LOG_FLIGHTS_MAX + 1 }; // flushes, and what the main fiber writes
+
+// See log_writer_actor_erase.c.
+typedef enum {
+    LOG_ERASURE_NONE,
+    LOG_ERASURE_WANTED,
+    LOG_ERASURE_SEALED,
+    LOG_ERASURE_COVERED,
+} log_erasure_stage_t;
+
+typedef struct {
+    log_erasure_stage_t stage;
+    uint64_t id;    // The owner's.
+    uint64_t last;  // The last entry in the files that are to go.
+    int64_t due_ns; // When to try the next step.
+} log_erasure_t;
 
 struct log_writer {
     actor_t *actor;                // owned by its host
@@ -34,6 +50,7 @@ struct log_writer {
     uint64_t unneeded;             // The owner does without the entries up to this one,
     uint64_t unretained;           // and the past without those up to this one.
     log_writer_retain_t *retain;   // Owned: the last one that came; or NULL.
+    log_erasure_t erasure;         // The one in progress.
     bool has_aside;                // The repair has set segments aside (log_aside.h).
     bool dirty;                    // entries were appended since the last flush began
     int64_t retry_ns;              // after a full disk: when to try again
@@ -91,6 +108,14 @@ void log_writer_start_fiber (log_writer_t *self, const char *name, fiber_fn *fn)
 void log_writer_compact (log_writer_t *self);
 // Carry out the last RETAIN, if there is one.
 void log_writer_retain (log_writer_t *self);
+
+// log_writer_actor_erase.c
+void log_writer_on_erase (log_writer_t *self, uint64_t id);
+void log_writer_erasure_on_cut (log_writer_t *self);
+void log_writer_erasure_on_compact (log_writer_t *self);
+// When to call log_writer_erase, which takes the next step. No flush may be in progress then.
+int64_t log_writer_erasure_due_ns (const log_writer_t *self);
+void log_writer_erase (log_writer_t *self);
 
 // log_writer_actor_open.c
 void log_writer_on_open (log_writer_t *self, const log_writer_open_t *open);

@@ -26,7 +26,8 @@ void log_writer_compact (log_writer_t *self)
 {
     const uint64_t index =
         self->options.keeps_past ? MIN (self->unneeded, self->unretained) : self->unneeded;
-    const int rc = log_store_truncate_prefix (self->store, index);
+    const uint64_t erased = self->erasure.stage == LOG_ERASURE_COVERED ? self->erasure.last : 0;
+    const int rc = log_store_truncate_prefix (self->store, MAX (index, erased));
     if (rc != 0) {
         log_writer_fail (self, rc);
     }

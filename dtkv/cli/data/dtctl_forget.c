@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "dtkv/cli/data/dtctl_versions.h"
+#include "dtkv/cli/data/dtctl_erase.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
@@ -13,7 +13,7 @@
 static int dtctl_forget (dtctl_t *self)
 {
     if (dtctl_args_has (&self->args, "versions")) {
-        return dtctl_forget_versions (self);
+        return dtctl_erase (self);
     }
     uint64_t index;
     const char *text = self->args.arguments[0];
@@ -51,7 +51,7 @@ static int dtctl_forget (dtctl_t *self)
 
 // clang-format off
 static const dtctl_flag_t s_forget_flags[] = {
-    {"versions", 0, NULL, "take a path instead of INDEX, and also erase its kept values", false},
+    {"versions", 0, NULL, "take a path instead of INDEX, and erase its earlier values", false},
     {0},
 };
 
@@ -60,7 +60,9 @@ const dtctl_command_t dtctl_command_forget = {
     "Applies to all nodes of the group that gave out the index. Afterwards, get --at, diff and watch\n"
     "fail if they ask that group for an older state. Current keys and values are not affected.\n"
     "Kept versions stay. To erase a secret, replace it and use --versions with its path. That\n"
-    "erases all earlier values at and below the path, and discards the history of all groups.\n"
+    "hides all earlier values at and below the path from every read, and needs `admin` there.\n"
+    "If you also have `operate`, it ends the whole past of all groups, and the nodes delete the\n"
+    "files that held it.\n"
     "\n"
     "  dtctl forget --versions app.db.password\n"
     "  dtctl forget 123456\n",

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "base/dt_escape.h"
-#include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_moment.h"

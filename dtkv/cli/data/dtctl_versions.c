@@ -1,17 +1,13 @@
-#include "dtkv/cli/data/dtctl_versions.h"
+// dtctl_versions - the command versions.
 
 #include <inttypes.h>
 #include <jansson.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_walk.h"
-#include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_versions.h"
-#include "dtkv/service/cluster/admin_cluster.h"
-#include "dtkv/service/cluster/admin_subtree.h"
 
 enum { COUNT_MAX = 1000000, AGE_MS_MIN = 1000 };
 #define AGE_MS_MAX 3153600000000ull
@@ -180,113 +176,6 @@ static int dtctl_versions (dtctl_t *self)
                             "--off deletes all kept versions of the path; confirm with --yes");
     }
     return s_set (self, path, (dt_versions_limits_t){0});
-}
-
-// The history has the erased values too. `last` is a result from the group, since the last erasure.
-static int s_forget_in_group (dtctl_t *self, const dt_result_t *last)
-{
-    dt_call_options_t options = dtctl_write_options (self, 0);
-    options.group = last->group;
-    dt_result_t *result;
-    const int code = dt_client_forget (self->client, last->index, &options, &result);
-    if (code != DT_SUCCESS && code != DT_COMPACTED) {
-        return dtctl_fail_free ("forget", dt_bytes (NULL, 0), code, &result);
-    }
-    dt_result_free (&result);
-    return 0;
-}
-
-static int s_forget_in_parts (dtctl_t *self, dt_bytes_t path)
-{
-    client_walk_t walk =
-        client_walk (self->client, path, dtctl_call_options (self, DT_KEYS_ONLY), 0);
-    int rc = 0;
-    while (rc == 0 && client_walk_next (&walk)) {
-        dt_call_options_t options = dtctl_call_options (self, 0);
-        options.read_mode = DT_READ_LINEARIZABLE;
-        dt_result_t *result;
-        const int code = dt_client_get (self->client, walk.path, &options, &result);
-        rc = code == DT_SUCCESS ? s_forget_in_group (self, result)
-                                : dtctl_fail ("forget", walk.path, code, result);
-        dt_result_free (&result);
-        client_walk_enter (&walk, 0);
-    }
-    rc = rc == 0 && walk.code ? dtctl_fail ("forget", walk.path, walk.code, walk.result) : rc;
-    (void) client_walk_end (&walk);
-    return rc;
-}
-
-// A group that has lost a subtree by a move, a mount or an unmount still has its earlier values. It does
-// not say which subtrees those were, so each group forgets its history.
-static int s_forget_in_all_groups (dtctl_t *self)
-{
-    dtctl_caller_t caller = dtctl_caller (self);
-    admin_cluster_t view = {0};
-    int rc = admin_cluster_see (&view, &caller.base, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
-    for (size_t i = 0; rc == 0 && i < view.catalog.groups_count; i++) {
-        const cluster_group_t *group = &view.catalog.groups[i];
-        const dt_call_options_t options = {.group = group->id, .timeout_ms = self->timeout_ms};
-        protocol_subtree_status_t status = {0};
-        dt_result_t *result = NULL;
-        const int code = group->is_tree
-                             ? admin_subtree_status (self->client, options, &status, &result)
-                             : DT_UNKNOWN_OPERATION;
-        if (code == DT_SUCCESS) {
-            rc = s_forget_in_group (self, result);
-        } else if (code != DT_UNKNOWN_OPERATION) {
-            rc = dtctl_fail ("forget", dt_bytes (NULL, 0), code, result);
-        }
-        dt_result_free (&result);
-    }
-    admin_cluster_deinit (&view);
-    return rc;
-}
-
-static int s_forget_history (dtctl_t *self, dt_bytes_t path, const dt_result_t *last,
-                             uint64_t erased)
-{
-    int rc = s_forget_in_group (self, last);
-    rc = rc ? rc : s_forget_in_parts (self, path);
-    rc = rc ? rc : s_forget_in_all_groups (self);
-    if (rc != 0) {
-        dtctl_complain (
-            "forget: the versions are erased, but get --at may still show their values");
-        return rc;
-    }
-    dtctl_output_simple (self->out,
-                         "values erased: %" PRIu64 "; history forgotten up to index %" PRIu64 "\n",
-                         erased, last->index);
-    dtctl_output_begin (self->out);
-    dtctl_output_text (self->out, "result", "forgotten");
-    dtctl_output_number (self->out, "index", last->index);
-    dtctl_output_number (self->out, "erased", erased);
-    dtctl_output_end (self->out);
-    return 0;
-}
-
-int dtctl_forget_versions (dtctl_t *self)
-{
-    dt_bytes_t path = {0};
-    int rc = dtctl_connect (self);
-    rc = rc == 0 ? dtctl_take_scope (self, self->args.arguments[0], &path) : rc;
-    dt_versions_cursor_t cursor = {0};
-    dt_result_t *result = NULL;
-    for (uint64_t total = 0, erased = 0; rc == 0; total += erased) {
-        const dt_call_options_t options = dtctl_write_options (self, 0);
-        dt_result_t *previous = result;
-        const int code = dt_client_versions_forget (self->client, path, cursor, &options, &result);
-        dt_result_free (&previous);
-        if (code != DT_SUCCESS) {
-            rc = dtctl_fail ("forget", path, code, result);
-        } else if (!dt_result_versions_forget (result, &erased, &cursor)) {
-            rc = dtctl_fail_written ("forget");
-        } else if (cursor.index == 0) {
-            rc = s_forget_history (self, path, result, total + erased);
-            break;
-        }
-    }
-    dt_result_free (&result);
-    return rc;
 }
 
 // clang-format off

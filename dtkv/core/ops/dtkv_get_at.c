@@ -4,6 +4,7 @@
 #include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_diff_writes.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_erasures.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -54,6 +55,9 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
     }
     // What was there before the first later change was there then.
     const dtkv_event_t *event = s_next_change (view, request);
+    if (event && dtkv_erasures_hide (&view->tree->erasures, event)) {
+        return dtkv_answer_nil (reply, dtkv_erasures_refuse (view->why));
+    }
     if (event) {
         dtkv_image_write (reply, dtkv_event_before (event), event->before_bytes,
                           !(request->flags & PROTOCOL_FLAG_NO_VALUES),
@@ -227,10 +231,22 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
     dt_buffer_deinit (&items);
 }
 
+// Returns 0, or the code that refuses a diff which could show erased values.
+static int s_judge_erasures (const dtkv_view_t *view, const dtkv_request_t *request,
+                             const dtkv_diff_part_t *part)
+{
+    const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    return part->from < part->to && dtkv_erasures_last (&view->tree->erasures, view->history, path,
+                                                        part->from, view->tree->pacer)
+               ? dtkv_erasures_refuse (view->why)
+               : 0;
+}
+
 static int s_diff_part (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     dtkv_diff_part_t part;
-    const int code = dtkv_diff_part_find (&part, view, request);
+    int code = dtkv_diff_part_find (&part, view, request);
+    code = code ? code : s_judge_erasures (view, request, &part);
     if (code == 0) {
         msgpack_write_array (reply, 3);
         s_write_page (view, request, &part, reply);
@@ -253,6 +269,10 @@ int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
     if (!history->bytes_max || part.from < dtkv_history_oldest (history) ||
         part.to < dtkv_history_oldest (history)) {
         return dtkv_answer_nil (reply, DTKV_COMPACTED);
+    }
+    const int code = s_judge_erasures (view, request, &part);
+    if (code) {
+        return dtkv_answer_nil (reply, code);
     }
     msgpack_write_array (reply, 2);
     s_write_page (view, request, &part, reply);

@@ -5,6 +5,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_erasures.h"
 #include "dtkv/core/tree/dtkv_switches.h"
 
 void dtkv_moment_add (dt_buffer_t *moment, uint32_t group, uint64_t index)
@@ -47,7 +48,10 @@ static bool s_reaches (const dtkv_view_t *view, const dtkv_request_t *list, uint
     }
     return dtkv_switches_look_back (view->switches, list->path.data, list->path.bytes,
                                     list->flags & PROTOCOL_FLAG_RECURSIVE, index) &&
-           view->tree->history && *index >= dtkv_history_oldest (view->history);
+           view->tree->history && *index >= dtkv_history_oldest (view->history) &&
+           dtkv_erasures_last (&view->tree->erasures, view->history,
+                               (msgpack_slice_t){list->path.data, list->path.bytes}, *index,
+                               view->tree->pacer) == 0;
 }
 
 // Returns false if the event has put some of the list's paths into another group, or taken them from one.

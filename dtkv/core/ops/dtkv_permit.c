@@ -7,6 +7,7 @@
 #include "base/dt_text.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_forget.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/tree/dtkv_access_limits.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
@@ -444,6 +445,12 @@ static void s_judge (void *context, const dtkv_place_t *place)
     }
     bool gets = place->operation == PROTOCOL_GET || place->operation == PROTOCOL_BATCH_GET;
     if (gets && place->operation == judge->operation && dtkv_own_rule (self, path)) {
+        return;
+    }
+    dtkv_path_t erased;
+    if (place->operation == PROTOCOL_FORGET && place->request &&
+        dtkv_forget_is_of_subtree (self->tree, self->limits, place->request, &erased)) {
+        judge->code = dtkv_permit_path (self, PROTOCOL_RIGHT_ADMIN, erased.data, erased.bytes);
         return;
     }
     const uint32_t narrow = s_narrow_right (place);

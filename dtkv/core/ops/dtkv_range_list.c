@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_erasures.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -218,6 +219,19 @@ static int s_find_directory (const dtkv_view_t *view, const dtkv_request_t *requ
     return request->flags & PROTOCOL_FLAG_ABSENT_OK ? 0 : DTKV_NOT_FOUND;
 }
 
+// Returns 0, or the code that refuses a list which could show erased values.
+static int s_judge_erasures (const dtkv_view_t *view, const dtkv_past_t *past)
+{
+    const dt_buffer_t *erasures = &view->tree->erasures;
+    for (size_t i = 0; erasures->bytes > 0 && i < past->count; i++) {
+        raft_pacer_charge (view->tree->pacer, erasures->bytes / DTKV_COST_BYTES_PER_NS);
+        if (dtkv_erasures_hide (erasures, past->changed[i].first)) {
+            return dtkv_erasures_refuse (view->why);
+        }
+    }
+    return 0;
+}
+
 int dtkv_range_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     s_rest_t rest = {.reverse = request->flags & PROTOCOL_FLAG_REVERSE};
@@ -225,6 +239,7 @@ int dtkv_range_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     if (!code && request->scan.index && view->history->bytes_max) {
         rest.past = dtkv_pasts_get (view->pasts, view->history, &request->path, request->scan.index,
                                     view->tree->pacer);
+        code = s_judge_erasures (view, rest.past);
     }
     code = code ? code : s_find_directory (view, request, &rest);
     if (code) {

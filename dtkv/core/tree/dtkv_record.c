@@ -6,7 +6,9 @@
 //              sessions with a client-chosen id), u32 x 5: longest key, longest value, depth, items of
 //              a batch, ms of a transaction's work; then u64 index up to which the history was
 //              forgotten; then u64 bytes of the remote records; then u64 bytes of the tracks and
-//              the migration together; from version 10, u64 sessions-max, u64 restored ms
+//              the migration together; from version 10, u64 sessions-max, u64 restored ms,
+//              u64 index of the last erasure from the files, u64 bytes of the erasures
+//     erasures as dtkv_erasures.h encodes them
 //     remotes  as dtkv_remote.h encodes them
 //     tracks   as dtkv_tracks.h encodes them
 //     holds    as dtkv_holds.h encodes them. The header counts their bytes with the tracks
@@ -162,7 +164,8 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
         place = s_put_64 (s_put_64 (place, header->remotes_bytes), header->migration_bytes);
     }
     if (version >= DTKV_SNAPSHOT_LEVEL_13) {
-        s_put_64 (s_put_64 (place, agreed->sessions_max), header->restored_ms);
+        place = s_put_64 (s_put_64 (place, agreed->sessions_max), header->restored_ms);
+        s_put_64 (s_put_64 (place, header->erased), header->erasures_bytes);
     }
     out->bytes += bytes;
 }
@@ -311,6 +314,8 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         const uint8_t *more = data + s_header_bytes (DTKV_SNAPSHOT_VERSION);
         header->agreed.sessions_max = s_get_32 (more);
         header->restored_ms = s_get_64 (more + 8);
+        header->erased = s_get_64 (more + 16);
+        header->erasures_bytes = s_get_64 (more + 24);
     }
     if (version >= DTKV_SNAPSHOT_ATTACHED) {
         header->forgotten = s_get_64 (data + DTKV_HEADER_BYTES + DTKV_AGREED_BYTES);

@@ -94,6 +94,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     dtkv_table_deinit (&self->table);
     free (self->owing);
     dt_buffer_deinit (&self->access_paths);
+    dt_buffer_deinit (&self->erasures);
     *self = (dtkv_tree_t){0};
 }
 

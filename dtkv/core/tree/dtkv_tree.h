@@ -66,6 +66,9 @@ typedef struct dtkv_tree {
     uint64_t lifetime_changes;      // Renewals that changed more than a deadline. They have no event.
     struct raft_pacer *pacer;       // Borrowed: long work is charged to it (dtkv_cost.h); or NULL.
     uint64_t forgotten;             // up to which entry the history was dropped for good
+    uint64_t erased;                // The last entry that has erased the past from the files; or 0.
+    dt_buffer_t erasures;           // Owned: those of subtrees (dtkv_erasures.h).
+    uint64_t erasure_index;         // No later entry has added one. It differs between replicas.
     uint64_t seed;                  // of the hash, secret
     uint64_t digest;                // sum of what the nodes add, but for those that owe it
     dtkv_node_t **owing;            // owned: nodes that owe it (dtkv_tree_digest.h)

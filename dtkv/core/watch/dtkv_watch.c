@@ -170,7 +170,7 @@ static s_start_t s_find_start (const dtkv_watches_t *self, const watch_wanted_t 
 {
     const dtkv_switches_t *switches = &self->view.switches;
     const msgpack_slice_t path = wanted->path;
-    s_start_t start = {wanted->after, dtkv_history_oldest_watch (&self->view.mirror.history), NULL};
+    s_start_t start = {wanted->after, watch_view_oldest (&self->view, path, wanted->after), NULL};
     uint32_t i = dtkv_switches_start (switches, path.data, path.bytes, start.after);
     for (; i < switches->count && !start.until; i++) {
         const dtkv_switch_t *moved = &switches->items[i];

@@ -336,7 +336,8 @@ static int s_resume (dtkv_watches_t *self, watch_t *watch, uint64_t after)
         }
         parts->start = part->is_own && part->index < parts->start ? part->index : parts->start;
     }
-    return parts->start < dtkv_history_oldest_watch (&self->view.mirror.history)
+    const msgpack_slice_t path = {watch->place->path, watch->place->path_bytes};
+    return parts->start < watch_view_oldest (&self->view, path, parts->start)
                ? DTKV_COMPACTED
                : s_check_way (self, watch);
 }

@@ -29,6 +29,7 @@ void dtkv_watch_block_destroy (dtkv_watch_block_t **self_p)
         dtkv_access_deinit (self->access);
     }
     dt_buffer_deinit (&self->mounts);
+    dt_buffer_deinit (&self->erasures);
     dt_buffer_deinit (&self->arriving);
     dt_buffer_deinit (&self->doubts);
     if (self->switches) {

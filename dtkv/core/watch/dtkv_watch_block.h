@@ -52,6 +52,7 @@ typedef struct {
     dt_buffer_t doubts;     // and are now these. Owned: a run of dtkv_tie_member_t.
     dtkv_history_part_t changes; // Owned.
     dt_buffer_t mounts;          // Owned: for dtkv_mounts_replay.
+    dt_buffer_t erasures;        // Owned: all of them (dtkv_erasures.h); empty if there is no new one.
     dtkv_access_t *access;       // Owned. NULL if unchanged, as is the next.
     dtkv_switches_t *switches;   // Owned.
     dtkv_gap_t *gap;             // Owned: what the new changes leave out; or NULL.

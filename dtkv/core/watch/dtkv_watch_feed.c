@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
+#include "dtkv/core/tree/dtkv_erasures.h"
 #include "dtkv/core/tree/dtkv_pack.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -215,6 +216,12 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     if (switch_index != self->switch_index || switches->skips.bytes != self->skips_bytes) {
         s_add_switches (block, switches);
     }
+    const dt_buffer_t *erasures = &dtkv_store_tree (store)->erasures;
+    const uint64_t erasure_index = dtkv_store_tree (store)->erasure_index;
+    if (erasure_index != self->erasure_index) {
+        dt_buffer_append (&block->erasures, erasures->data, erasures->bytes);
+        block->bytes += erasures->bytes;
+    }
     const uint64_t doubts_digest = s_add_settled (block, &dtkv_store_tree (store)->cross->holds);
     if (doubts_digest != self->doubts_digest) {
         s_add_doubts (block, &dtkv_store_tree (store)->cross->holds);
@@ -235,6 +242,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
         .switch_index = switch_index,
         .skips_bytes = switches->skips.bytes,
         .doubts_digest = doubts_digest,
+        .erasure_index = erasure_index,
     };
     return block;
 }

@@ -21,6 +21,7 @@ typedef struct {
     uint64_t switch_index;       // Of the last switch that was sent.
     size_t skips_bytes;          // Of the skipped indexes that were sent with it.
     uint64_t doubts_digest;      // Of the holds in doubt that were sent.
+    uint64_t erasure_index;      // Of the last erasure that was sent.
 } dtkv_watch_feed_t;
 
 // Make the next block, between entries. Returns NULL if nothing has changed and there is no query.

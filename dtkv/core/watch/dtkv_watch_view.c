@@ -5,6 +5,8 @@
 
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_erasures.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 
 enum {
     NEWEST_EVENTS_MAX = 16 * 1024, // Only this many of the last events are entered at a time.
@@ -20,6 +22,7 @@ void watch_view_clear (watch_view_t *self)
     dtkv_switches_deinit (&self->switches);
     dt_buffer_deinit (&self->arriving);
     dt_buffer_deinit (&self->doubts);
+    dt_buffer_deinit (&self->erasures);
     free (self->newest);
     *self = (watch_view_t){.access.in_force = true};
 }
@@ -55,11 +58,23 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
         block->doubts = (dt_buffer_t){0};
         self->doubts_index = block->applied;
     }
+    if (block->erasures.bytes > 0) {
+        dt_buffer_deinit (&self->erasures);
+        self->erasures = block->erasures;
+        block->erasures = (dt_buffer_t){0};
+    }
     if (block->switches) {
         dtkv_switches_deinit (&self->switches);
         self->switches = *block->switches;
         *block->switches = (dtkv_switches_t){0};
     }
+}
+
+uint64_t watch_view_oldest (const watch_view_t *self, msgpack_slice_t path, uint64_t after)
+{
+    const dtkv_history_t *history = &self->mirror.history;
+    return dtkv_most (dtkv_history_oldest_watch (history),
+                      dtkv_erasures_last (&self->erasures, history, path, after, NULL));
 }
 
 // --- the newest event of a path ------------------------------------------------------------------

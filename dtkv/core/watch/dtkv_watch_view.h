@@ -15,6 +15,7 @@ typedef struct {
     bool has_lost_rights;         // whether the last block took a permission away,
     dtkv_mounts_t mounts;         // its mount points,
     dtkv_switches_t switches;     // and the moves of subtrees.
+    dt_buffer_t erasures;         // Owned: as in the last block that had any.
     uint64_t mounts_index;        // No later entry has changed a mount point.
     uint32_t group;               // This and the next two are as in the last block.
     dt_buffer_t arriving;         // Owned.
@@ -33,6 +34,9 @@ void watch_view_clear (watch_view_t *self);
 
 // Move the contents of the next block into the view, except for its answer.
 void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block);
+
+// The lowest after-index that is accepted for a watch of a path, as far as `after` is concerned.
+uint64_t watch_view_oldest (const watch_view_t *self, msgpack_slice_t path, uint64_t after);
 
 // Whether a later entry is known to have changed the same path, or the same entry has undone the
 // event. In a long history, such a change may go unnoticed.

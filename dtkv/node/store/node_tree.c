@@ -161,6 +161,7 @@ const raft_machine_talk_t node_machine_talk = {
     .tell_level = dtkv_machine_tell_level,
     .index_offset = s_index_offset,
     .is_sharded = dtkv_machine_is_sharded,
+    .erasure = dtkv_machine_erasure,
     .changed = dtkv_machine_changed,
     .history = &dtkv_machine_history_ops,
     .past = &machine_past_ops,

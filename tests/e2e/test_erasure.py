@@ -1,0 +1,92 @@
+"""dtctl forget --versions: no read shows an erased value, and an operator's erasure reaches the files."""
+
+from pathlib import Path
+
+import lib
+from helpers.access import DENIED, Guarded
+from lib import Workspace, check, check_equal, until
+
+SECRET = "hunter2-has-leaked"
+
+
+def files_with_secret(node: lib.Node) -> list[str]:
+    found = []
+    for path in Path(node.data).rglob("*"):
+        try:
+            if path.is_file() and SECRET.encode() in path.read_bytes():
+                found.append(str(path.relative_to(node.data)))
+        except FileNotFoundError:
+            pass
+    return found
+
+
+def erasures(node: lib.Node) -> int:
+    return node.log().count("erasure done")
+
+
+def test_the_value_leaves_the_files_of_all_nodes_and_groups(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, 3, groups="1,2")
+    nodes = list(guarded.cluster.nodes.values())
+    guarded.admin("versions", "app.db", "--count", "5")
+    for path in "app.db.password", "app.token":
+        guarded.admin("put", "-p", path, SECRET)
+    for group in "1", "2":  # A snapshot that has the value, and a subtree that has left its group.
+        guarded.admin("--group", group, "snapshot", "take")
+        if group == "1":
+            guarded.admin("move-subtree", "app", "--to", "2")
+    until(lambda: all(len(files_with_secret(node)) >= 2 for node in nodes), "all nodes have it")
+    absent = nodes[2]
+    absent.stop()
+    Path(absent.data, "groups/1/log", f"{1:020}-{512:010}.torn").write_text(SECRET)
+    guarded.admin("put", "app.db.password", "new")
+    guarded.admin("rm", "app.token")
+    ran = guarded.admin("forget", "--versions", "app", "-o", "json")
+    check(ran.record()["leaves_disks"] and "backups" in ran.err, ran)
+    for node in nodes:
+        if node is absent:
+            node.start()
+        until(lambda node=node: erasures(node) == 2, f"{node.name} erases in both groups")
+        check_equal(files_with_secret(node), [], node.name)
+
+    index = str(guarded.admin("put", "app.later", "1", "-o", "json").record()["index"])
+    guarded.admin("put", "app.later", "2")
+    for node in nodes:
+        node.kill()
+    for node in nodes:
+        node.start()
+    check_equal(guarded.admin("get", "app.db.password").text, "new")
+    check_equal(guarded.admin("get", "app.later", "--at", index).text, "1")
+
+
+def test_a_team_erases_only_its_own_past(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1,2")
+    node = guarded.cluster.nodes[1]
+    key = guarded.add("shop", "admin shop")
+    start = str(guarded.admin("put", "-p", "rival.k", "1", "-o", "json").record()["index"])
+    guarded.admin("put", "-p", "shop.other", "1")
+    index = str(guarded.admin("put", "shop.pin", SECRET, "-o", "json").record()["index"])
+    for path in "shop.pin", "shop.other", "rival.k":
+        guarded.admin("put", path, "2")
+    reads = [
+        f"get shop.pin --at {index}",
+        f"diff shop {index}",
+        f"diff . {start} {index}",
+        f"watch shop --after {start} --count 3",
+        f"watch shop.pin --after {start} --count 1",
+    ]
+    for read in reads:
+        check(SECRET in guarded.admin(*read.split()).text, f"{read} shows it at first")
+    guarded.ask(key, "forget", "--versions", "rival.k", code=DENIED)
+    ran = guarded.ask(key, "forget", "--versions", "shop.pin", "-o", "json")
+    check(not ran.record()["leaves_disks"] and "past-age" in ran.err, ran)
+    for read in reads:
+        ran = guarded.admin(*read.split(), code=None)
+        check(ran.code != 0 and SECRET not in ran.text, ran)
+    for path in "shop.other", "rival.k":
+        check_equal(guarded.admin("get", path, "--at", index).text, "1")
+    check("rival.k" in guarded.admin("diff", "rival", index).text, "another team's diff")
+    check_equal(erasures(node), 0)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
