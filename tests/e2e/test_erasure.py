@@ -11,10 +11,10 @@ SECRET = "hunter2-has-leaked"
 
 def files_with_secret(node: lib.Node) -> list[str]:
     found = []
-    for path in Path(node.data).rglob("*"):
+    for path in Path(node.data_dir).rglob("*"):
         try:
             if path.is_file() and SECRET.encode() in path.read_bytes():
-                found.append(str(path.relative_to(node.data)))
+                found.append(str(path.relative_to(node.data_dir)))
         except FileNotFoundError:
             pass
     return found
@@ -37,7 +37,7 @@ def test_the_value_leaves_the_files_of_all_nodes_and_groups(workspace: Workspace
     until(lambda: all(len(files_with_secret(node)) >= 2 for node in nodes), "all nodes have it")
     absent = nodes[2]
     absent.stop()
-    Path(absent.data, "groups/1/log", f"{1:020}-{512:010}.torn").write_text(SECRET)
+    Path(absent.data_dir, "groups/1/log", f"{1:020}-{512:010}.torn").write_text(SECRET)
     guarded.admin("put", "app.db.password", "new")
     guarded.admin("rm", "app.token")
     ran = guarded.admin("forget", "--versions", "app", "-o", "json")
@@ -53,7 +53,7 @@ def test_the_value_leaves_the_files_of_all_nodes_and_groups(workspace: Workspace
     for node in nodes:
         node.kill()
     for node in nodes:
-        node.start()
+        node.start(wait=node is nodes[-1])
     check_equal(guarded.admin("get", "app.db.password").text, "new")
     check_equal(guarded.admin("get", "app.later", "--at", index).text, "1")
 
@@ -71,8 +71,8 @@ def test_a_team_erases_only_its_own_past(workspace: Workspace) -> None:
         f"get shop.pin --at {index}",
         f"diff shop {index}",
         f"diff . {start} {index}",
-        f"watch shop --after {start} --count 3",
-        f"watch shop.pin --after {start} --count 1",
+        f"watch shop --from {start} --count 3",
+        f"watch shop.pin --from {start} --count 1",
     ]
     for read in reads:
         check(SECRET in guarded.admin(*read.split()).text, f"{read} shows it at first")

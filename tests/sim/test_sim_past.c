@@ -9,6 +9,7 @@
 
 #include "base/dt_calendar.h"
 #include "base/dt_error.h"
+#include "dtkv/core/tree/dtkv_erasures.h"
 #include "tests/run_suite.h"
 #include "tests/sim/few_nodes.h"
 #include "transport/protocol/protocol_operation.h"
@@ -485,6 +486,144 @@ START_TEST (damage_to_the_past_stops_no_group)
 }
 END_TEST
 
+// --- erasure -------------------------------------------------------------------------------------
+
+static const char s_secret[] = "this has leaked";
+
+static void s_put_text (const char *path, const char *value)
+{
+    dt_buffer_t body = s_body (2, path);
+    msgpack_write_text (&body, value);
+    ck_assert_uint_le (s_ask (s_home, PROTOCOL_PUT, body), DTKV_SUCCESS_OVERWRITE);
+}
+
+static void s_erase (uint32_t group, const char *path)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_uint (&body, 0);
+    msgpack_write_text (&body, path);
+    ck_assert_msg (s_ask (group, PROTOCOL_FORGET, body) == 0, "%s", s_world.text);
+}
+
+static void s_expect_erased (uint32_t code)
+{
+    ck_assert_uint_eq (code, DTKV_COMPACTED);
+    ck_assert_msg (strstr (s_world.text, "were erased"), "%s", s_world.text);
+}
+
+// The erasure is in the log, then in a snapshot, and then in a group that the path has left.
+START_TEST (an_erased_path_is_refused_by_the_replay_and_others_are_not)
+{
+    s_setup (1, (few_node_t){.past_age_ms = HOUR_MS});
+    s_write (1, false);
+    s_write_much (6);
+    s_write (1, false);
+    const s_state_t last = s_states[s_count - 1];
+    s_erase (1, "shop.k0");
+    uint32_t values[KEYS];
+    for (int round = 0; round < 2; round++) {
+        s_expect_erased (s_get_at (0, PROTOCOL_PAST_INDEX | s_states[2].index, values));
+        s_expect_erased (s_diff (PROTOCOL_PAST_TIME | s_states[2].from_ms, values));
+        ck_assert_uint_eq (s_get_at (1, PROTOCOL_PAST_INDEX | s_states[2].index, values), 0);
+        ck_assert_uint_eq (values[0], 1);
+        ck_assert (s_judge_time (last.from_ms));
+        s_make_noise (1, 64);
+        for (uint32_t id = 1; id <= FEW_NODES; id++) {
+            s_restart (id);
+        }
+    }
+    s_move ();
+    s_expect_erased (s_diff (PROTOCOL_PAST_INDEX | s_states[2].index, values));
+}
+END_TEST
+
+START_TEST (too_many_erased_paths_become_their_directory)
+{
+    s_setup (1, (few_node_t){0});
+    s_write (0, false);
+    s_write (0, false);
+    uint32_t value;
+    for (uint32_t key = 1; key <= DTKV_ERASURES_PER_OWNER + 1; key++) {
+        ck_assert_uint_eq (s_get_at (0, s_states[1].index, &value), 0);
+        s_erase (1, s_path (key));
+    }
+    s_expect_erased (s_get_at (0, s_states[1].index, &value));
+}
+END_TEST
+
+typedef struct {
+    vfs_t *vfs;
+    const char *directory;
+    int found;
+} s_search_t;
+
+static void s_search_file (void *argument, const char *name, bool is_directory)
+{
+    s_search_t *search = argument;
+    char path[256];
+    (void) snprintf (path, sizeof path, "%s/%s", search->directory, name);
+    vfs_file_t *file;
+    uint64_t bytes;
+    size_t got;
+    ck_assert (!is_directory);
+    ck_assert_int_eq (search->vfs->ops->open (search->vfs, path, VFS_READ, &file), 0);
+    ck_assert_int_eq (file->ops->size (file, &bytes), 0);
+    char *content = malloc (bytes + 1);
+    ck_assert_int_eq (file->ops->read (file, content, bytes, 0, &got), 0);
+    search->found += memmem (content, got, s_secret, strlen (s_secret)) != NULL;
+    free (content);
+    ck_assert_int_eq (file->ops->close (file), 0);
+}
+
+static int s_files_with_secret (uint32_t id)
+{
+    vfs_sim_t *mount = vfs_sim_mount (s_world.lan.nodes[id].disk, "", NULL, NULL);
+    s_search_t search = {.vfs = vfs_sim_vfs (mount)};
+    const char *const directories[] = {"groups/1/log", "groups/1/snapshots"};
+    for (size_t i = 0; i < 2; i++) {
+        search.directory = directories[i];
+        ck_assert_int_eq (search.vfs->ops->list (search.vfs, directories[i], s_search_file, &search),
+                          0);
+    }
+    vfs_sim_unmount (&mount);
+    return search.found;
+}
+
+// Without a past, the secret is in recycled segments. One node is absent, and another loses its power.
+START_TEST (an_erasure_reaches_all_files_despite_crashes)
+{
+    s_setup ((uint64_t) _i + 1, (few_node_t){.past_age_ms = _i % 2 ? HOUR_MS : 0});
+    for (int i = 0; i < 10; i++) {
+        s_put_text ("shop.secret", s_secret);
+        s_make_noise (1, 1 + (int) s_below (8));
+    }
+    s_put_text ("shop.secret", "new");
+    const uint32_t absent = s_leader (1) % FEW_NODES + 1;
+    few_nodes_pass (&s_world, 200);
+    ck_assert_int_gt (s_files_with_secret (absent), 0);
+    few_nodes_crash (&s_world, absent);
+    s_erase (1, "");
+    few_nodes_pass (&s_world, s_below (_i % 4 < 2 ? 30 : 200));
+    s_restart (s_below (2) ? s_leader (1) : absent % FEW_NODES + 1);
+    few_nodes_start (&s_world, absent);
+    few_nodes_pass (&s_world, s_below (1500));
+    s_restart (absent);
+    few_nodes_pass (&s_world, 8000);
+    for (uint32_t id = 1; id <= FEW_NODES; id++) {
+        ck_assert_msg (s_files_with_secret (id) == 0, "node %u", id);
+    }
+    s_write (0, false);
+    const s_state_t after = s_states[s_count - 1];
+    s_write_much (4);
+    for (uint32_t id = 1; id <= FEW_NODES; id++) {
+        s_restart (id);
+    }
+    ck_assert_msg (_i % 2 == 0 || s_judge_time (after.from_ms), "no erasure is repeated");
+    ck_assert (!few_nodes_logged (&s_world, "REPAIR"));
+}
+END_TEST
+
 static void s_teardown (void)
 {
     few_nodes_deinit (&s_world);
@@ -504,6 +643,10 @@ int main (void)
     tcase_add_test (tcase, a_plain_index_starts_no_replay);
     tcase_add_loop_test (tcase, the_past_gives_way_before_a_write_is_refused, 0, 2);
     tcase_add_test (tcase, damage_to_the_past_stops_no_group);
+    tcase_add_test (tcase, an_erased_path_is_refused_by_the_replay_and_others_are_not);
+    tcase_add_test (tcase, too_many_erased_paths_become_their_directory);
+    tcase_add_loop_test (tcase, an_erasure_reaches_all_files_despite_crashes, 0,
+                         seeds ? (int) strtol (seeds, NULL, 10) : 8);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -5,6 +5,7 @@
 #include "dtkv/cli/data/dtctl_erase.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/client/calls/client_send.h"
