@@ -24,7 +24,8 @@ static uint64_t s_erasures (const dtkv_tree_t *tree)
 {
     return tree->erased == 0 && tree->erasures.bytes == 0
                ? 0
-               : dtkv_digest_words (&(uint64_t){tree->erased}, 1, tree->erasures.data, tree->erasures.bytes);
+               : dtkv_digest_words (&(uint64_t){tree->erased}, 1, tree->erasures.data,
+                                    tree->erasures.bytes);
 }
 
 static uint64_t s_beside_nodes (const dtkv_store_t *self)

@@ -27,6 +27,7 @@ def erasures(node: lib.Node) -> int:
 def test_the_value_leaves_the_files_of_all_nodes_and_groups(workspace: Workspace) -> None:
     guarded = Guarded(workspace, 3, groups="1,2")
     nodes = list(guarded.cluster.nodes.values())
+    guarded.admin("group", "set", "1", "history-bytes-max=64MiB")  # That saves the history.
     guarded.admin("versions", "app.db", "--count", "5")
     for path in "app.db.password", "app.token":
         guarded.admin("put", "-p", path, SECRET)
@@ -35,6 +36,7 @@ def test_the_value_leaves_the_files_of_all_nodes_and_groups(workspace: Workspace
         if group == "1":
             guarded.admin("move-subtree", "app", "--to", "2")
     until(lambda: all(len(files_with_secret(node)) >= 2 for node in nodes), "all nodes have it")
+    check(any(".history" in name for node in nodes for name in files_with_secret(node)), "saved")
     absent = nodes[2]
     absent.stop()
     Path(absent.data_dir, "groups/1/log", f"{1:020}-{512:010}.torn").write_text(SECRET)

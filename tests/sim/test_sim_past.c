@@ -583,8 +583,8 @@ static int s_files_with_secret (uint32_t id)
     const char *const directories[] = {"groups/1/log", "groups/1/snapshots"};
     for (size_t i = 0; i < 2; i++) {
         search.directory = directories[i];
-        ck_assert_int_eq (search.vfs->ops->list (search.vfs, directories[i], s_search_file, &search),
-                          0);
+        ck_assert_int_eq (
+            search.vfs->ops->list (search.vfs, directories[i], s_search_file, &search), 0);
     }
     vfs_sim_unmount (&mount);
     return search.found;

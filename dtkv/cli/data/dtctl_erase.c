@@ -37,7 +37,8 @@ static int s_erase_versions (s_erasure_t *self, dt_bytes_t top)
     do {
         const dt_call_options_t options = dtctl_write_options (self->ctl, 0);
         dt_result_t *previous = result; // The cursor points into it.
-        const int code = dt_client_versions_forget (self->ctl->client, top, cursor, &options, &result);
+        const int code =
+            dt_client_versions_forget (self->ctl->client, top, cursor, &options, &result);
         dt_result_free (&previous);
         uint64_t erased = 0;
         if (code == DT_NOT_FOUND && top.bytes > self->path.bytes) {
@@ -109,7 +110,8 @@ static int s_send (dt_client_t *client, dt_bytes_t path, const dt_call_options_t
 }
 
 // Below feature level 13, a group can only discard its whole history. Returns a code.
-static int s_forget_all (s_erasure_t *self, const dt_call_options_t *options, dt_result_t **result_p)
+static int s_forget_all (s_erasure_t *self, const dt_call_options_t *options,
+                         dt_result_t **result_p)
 {
     const dt_call_options_t asking = {.group = options->group, .timeout_ms = self->ctl->timeout_ms};
     protocol_subtree_status_t status = {0};
@@ -129,7 +131,8 @@ static int s_erase_in_group (s_erasure_t *self, uint32_t group)
     dt_call_options_t options = dtctl_write_options (self->ctl, 0);
     options.group = group;
     dt_result_t *result = NULL;
-    int code = self->only_hides ? DT_DENIED : s_send (self->ctl->client, dt_text (""), &options, &result);
+    int code =
+        self->only_hides ? DT_DENIED : s_send (self->ctl->client, dt_text (""), &options, &result);
     if (code == DT_DENIED && self->path.bytes > 0) {
         self->only_hides = true;
         dt_result_free (&result);
@@ -162,8 +165,9 @@ static int s_erase_in_groups (s_erasure_t *self)
         rc = group_rc ? group_rc : rc;
     }
     if (rc == 0 && !view.is_complete) {
-        dtctl_complain ("note: some nodes did not answer. If a group has all its replicas there, run "
-                        "the command again when they are back");
+        dtctl_complain (
+            "note: some nodes did not answer. If a group has all its replicas there, run "
+            "the command again when they are back");
     }
     admin_cluster_deinit (&view);
     return rc;
@@ -175,8 +179,9 @@ static void s_report (const s_erasure_t *self)
 {
     dtctl_output_t *out = self->ctl->out;
     const bool cleans_files = !self->only_hides && !self->has_old_group;
-    dtctl_output_simple (out, "values erased: %" PRIu64 "; history forgotten up to index %" PRIu64 "\n",
-                         self->erased, self->index);
+    dtctl_output_simple (
+        out, "kept values erased: %" PRIu64 "; history forgotten up to index %" PRIu64 "\n",
+        self->erased, self->index);
     dtctl_output_begin (out);
     dtctl_output_text (out, "result", "forgotten");
     dtctl_output_number (out, "index", self->index);
@@ -193,9 +198,10 @@ static void s_report (const s_erasure_t *self)
               "operator can delete them at once with the same command"
             : "note: the values stay in the files of the groups below feature level 13; run dtctl "
               "level raise, and then this command again");
-    dtctl_complain ("note: copies can remain in backups and their shipped log, change feeds, rendered "
-                    "files and their caches, and the nodes' directories groups/removed-*. Change a "
-                    "secret that has leaked");
+    dtctl_complain (
+        "note: copies can remain in backups and their shipped log, change feeds, rendered "
+        "files and their caches, and the nodes' directories groups/removed-*. Change a "
+        "secret that has leaked");
 }
 
 int dtctl_erase (dtctl_t *self)

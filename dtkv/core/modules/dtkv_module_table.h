@@ -40,7 +40,7 @@ enum {
     DTKV_SNAPSHOT_ONE_TREE = 8,   // The same layout as 6, for a state that 0.3.0 cannot hold.
     DTKV_SNAPSHOT_MANY_RATES = 9, // The same, with more rates of keys than 0.4.0 can hold.
     DTKV_SNAPSHOT_LEVEL_13 =
-        10,                // With its own sessions-max or erasures, or just restored. The header is longer.
+        10, // With its own sessions-max or erasures, or just restored. The header is longer.
     DTKV_SNAPSHOT_UNKNOWN, // Add new ones before this.
     DTKV_SNAPSHOT_NEWEST = DTKV_SNAPSHOT_UNKNOWN - 1,
 };

@@ -11,7 +11,8 @@
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->scan.index = msgpack_cursor_uint (&decoder->cursor);
-    if (request->scan.index == 0 && decoder->left > 0 && msgpack_cursor_has_bytes (&decoder->cursor)) {
+    if (request->scan.index == 0 && decoder->left > 0 &&
+        msgpack_cursor_has_bytes (&decoder->cursor)) {
         decoder->left--;
         request->scan.erased = msgpack_cursor_bytes (&decoder->cursor);
     }
@@ -40,8 +41,8 @@ static msgpack_slice_t s_owned (const dtkv_context_t *self, const dtkv_path_t *p
     size_t bytes = 1;
     while (bytes < path->bytes &&
            (path->data[bytes] != '.' ||
-            (self->who &&
-             !dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_ADMIN, path->data, bytes)))) {
+            (self->who && !dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_ADMIN,
+                                            path->data, bytes)))) {
         bytes++;
     }
     return (msgpack_slice_t){path->data, bytes};

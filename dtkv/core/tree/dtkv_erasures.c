@@ -39,7 +39,8 @@ bool dtkv_erasures_add (dt_buffer_t *self, msgpack_slice_t path, msgpack_slice_t
     uint32_t others = 0;
     msgpack_cursor_t list = dtkv_cursor_of (self->data, self->bytes);
     for (s_erasure_t old; s_next (&list, &old);) {
-        others += old.index > forgotten && s_is_below (old.path, owned) && !s_is_below (old.path, path);
+        others +=
+            old.index > forgotten && s_is_below (old.path, owned) && !s_is_below (old.path, path);
     }
     const s_erasure_t added = {others < DTKV_ERASURES_PER_OWNER ? path : owned, index};
     dt_buffer_t kept = {0};

@@ -52,12 +52,12 @@ typedef struct {
     dt_buffer_t doubts;     // and are now these. Owned: a run of dtkv_tie_member_t.
     dtkv_history_part_t changes; // Owned.
     dt_buffer_t mounts;          // Owned: for dtkv_mounts_replay.
-    dt_buffer_t erasures;        // Owned: all of them (dtkv_erasures.h); empty if there is no new one.
-    dtkv_access_t *access;       // Owned. NULL if unchanged, as is the next.
-    dtkv_switches_t *switches;   // Owned.
-    dtkv_gap_t *gap;             // Owned: what the new changes leave out; or NULL.
-    dtkv_watch_query_t *answer;  // Owned; or NULL.
-    size_t bytes;                // Roughly the memory that the block keeps alive.
+    dt_buffer_t erasures;  // Owned: all of them (dtkv_erasures.h); empty if there is no new one.
+    dtkv_access_t *access; // Owned. NULL if unchanged, as is the next.
+    dtkv_switches_t *switches;  // Owned.
+    dtkv_gap_t *gap;            // Owned: what the new changes leave out; or NULL.
+    dtkv_watch_query_t *answer; // Owned; or NULL.
+    size_t bytes;               // Roughly the memory that the block keeps alive.
 } dtkv_watch_block_t;
 
 // Both accept NULL, on any thread.
