@@ -1,4 +1,4 @@
-cmake_minimum_required (VERSION 3.25)
+cmake_minimum_required (VERSION 4.4)
 project (dongting VERSION 0.7.0 LANGUAGES C ASM)
 
 # What to build. A folder may be left out while its neighbours are being worked on.
@@ -11,7 +11,12 @@ option (DT_INLINE_REQUEST_PATH "optimise the path of requests across files when 
 option (DT_QUICK_BUILD "compile faster: no debug information, and dtctl is only lightly optimised" OFF)
 set (DT_SANITIZE "" CACHE STRING "sanitizers: address,undefined or thread")
 
-set (CMAKE_C_STANDARD 11)
+if (CMAKE_C_COMPILER_ID STREQUAL GNU AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16
+    OR CMAKE_C_COMPILER_ID STREQUAL Clang AND CMAKE_C_COMPILER_VERSION VERSION_LESS 22)
+    message (FATAL_ERROR "Dongting needs GCC 16 or Clang 22, but ${CMAKE_C_COMPILER} has version ${CMAKE_C_COMPILER_VERSION}. "
+                         "Set CC and CXX to a newer compiler, and delete ${PROJECT_BINARY_DIR}/CMakeCache.txt.")
+endif ()
+set (CMAKE_C_STANDARD 23)
 set (CMAKE_C_STANDARD_REQUIRED ON)
 set (CMAKE_C_EXTENSIONS ON)
 set (CMAKE_POSITION_INDEPENDENT_CODE ON)

@@ -47,7 +47,7 @@ def configure_user_of(workspace, library):
     workspace.file(f"{library}/app.c", "int main (void) { return 0; }\n")
     workspace.file(
         f"{library}/CMakeLists.txt",
-        f"""cmake_minimum_required (VERSION 3.25)
+        f"""cmake_minimum_required (VERSION 4.4)
         project (app C)
         add_subdirectory ("{lib.ROOT}" dongting)
         add_executable (app app.c)

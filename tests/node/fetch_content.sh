@@ -16,7 +16,7 @@ git -C "$place/dongting" -c user.name=test -c user.email=test@localhost commit -
 
 mkdir "$place/project"
 cat > "$place/project/CMakeLists.txt" <<TEXT
-cmake_minimum_required (VERSION 3.25)
+cmake_minimum_required (VERSION 4.4)
 project (outside C)
 include (FetchContent)
 FetchContent_Declare (dongting GIT_REPOSITORY file://$place/dongting GIT_TAG main)
