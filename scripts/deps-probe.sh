@@ -42,9 +42,6 @@ lacking () {
 
 lacking_for_build () {
     lacking <<TABLE
-gcc                     program ${CC:-cc gcc clang}
-g++                     program ${CXX:-c++ g++ clang++}
-cmake                   program cmake
 ninja-build             program ninja ninja-build samu
 pkg-config              program ${PKG_CONFIG:-pkg-config pkgconf}
 python3                 program python3
@@ -76,6 +73,38 @@ libnghttp2-dev          library libnghttp2 nghttp2/nghttp2.h
 libcrypt-dev            library libcrypt crypt.h
 libcurl4-openssl-dev    library libcurl curl/curl.h
 TABLE
+}
+
+# outdated COMMAND...: print a line unless the first of these commands that exists is new enough. CMake chooses a
+# compiler in the same way.
+outdated () {
+    local tool said least=1600
+    for tool in "$@"; do
+        # shellcheck disable=SC2086 # CC may have several words
+        said=$($tool --version 2> /dev/null) || continue
+        said=${said%%$'\n'*}
+        case $said in
+        cmake*) least=404 ;;
+        *clang*) least=2200 ;;
+        esac
+        [[ $said =~ (version|\))\ ([0-9]+)\.([0-9]+) ]] || return 0 # CMake will judge it.
+        [ $((100 * BASH_REMATCH[2] + BASH_REMATCH[3])) -ge $least ] || echo "    $tool is too old: $said"
+        return
+    done
+    echo "    $1 is not installed"
+}
+
+check_toolchain () {
+    local found c=(cc gcc clang) cxx=(c++ g++ clang++)
+    [ -z "${CC-}" ] || c=("$CC")
+    [ -z "${CXX-}" ] || cxx=("$CXX")
+    found=$(outdated "${c[@]}"; outdated "${cxx[@]}"; outdated cmake)
+    [ -n "$found" ] || return 0
+    complain "the build needs GCC 16 (or Clang 22) and CMake 4.4, but
+$found
+Put them first in PATH, or name the compilers in CC and CXX. With micromamba, this gets both from conda-forge:
+    scripts/deps-toolchain && PATH=\$PWD/build/toolchain/bin:\$PATH"
+    return 1
 }
 
 # probe: name everything that is missing. Fails unless the build can do without it.

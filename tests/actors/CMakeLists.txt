@@ -13,17 +13,18 @@ dt_program (test_fiber_switch_ucontext
     SOURCES test_fiber_switch.c ${PROJECT_SOURCE_DIR}/actors/fiber/fiber_switch_ucontext.c ${switch_parts}
     LINK m)
 add_test (NAME test_fiber_switch_ucontext COMMAND test_fiber_switch_ucontext)
-find_program (DT_AARCH64_GCC aarch64-linux-gnu-gcc)
+find_program (DT_CLANG clang-22)
+find_program (DT_AARCH64_LINKER aarch64-linux-gnu-ld)
 find_program (DT_AARCH64_QEMU qemu-aarch64)
-if (DT_AARCH64_GCC AND DT_AARCH64_QEMU)
-    add_test (NAME test_fiber_switch_aarch64 COMMAND sh -c "${DT_AARCH64_GCC} -D_GNU_SOURCE -O2 -static \
-        -I ${PROJECT_SOURCE_DIR} -o $0 $* -lm && ${DT_AARCH64_QEMU} $0"
+if (DT_CLANG AND DT_AARCH64_LINKER AND DT_AARCH64_QEMU)
+    add_test (NAME test_fiber_switch_aarch64 COMMAND sh -c "${DT_CLANG} --target=aarch64-linux-gnu -std=gnu23 \
+        -D_GNU_SOURCE -O2 -static -I ${PROJECT_SOURCE_DIR} -o $0 $* -lm && ${DT_AARCH64_QEMU} $0"
         ${CMAKE_CURRENT_BINARY_DIR}/test_fiber_switch_aarch64 ${CMAKE_CURRENT_SOURCE_DIR}/test_fiber_switch.c
         ${PROJECT_SOURCE_DIR}/actors/fiber/fiber_switch_aarch64.S
         ${PROJECT_SOURCE_DIR}/actors/fiber/fiber_switch_asm.c ${switch_parts})
 else ()
     add_test (NAME test_fiber_switch_aarch64 COMMAND ${CMAKE_COMMAND} -E echo
-        "skipped: needs the packages gcc-aarch64-linux-gnu, libc6-dev-arm64-cross and qemu-user")
+        "skipped: needs clang-22, and the packages for aarch64 of scripts/deps --extended")
     set_tests_properties (test_fiber_switch_aarch64 PROPERTIES SKIP_REGULAR_EXPRESSION "skipped:")
 endif ()
 set_tests_properties (test_fiber_switch_aarch64 PROPERTIES LABELS "machines;script")

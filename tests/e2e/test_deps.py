@@ -40,6 +40,24 @@ def test_a_failure_shows_its_cause_and_names_the_log(workspace):
     check("Unpacking 1\n" in pathlib.Path(said.split()[-1]).read_text(), "the log has everything")
 
 
+def test_an_old_compiler_or_cmake_is_named_before_anything_is_installed(workspace):
+    gcc, cmake = "cc (conda-forge gcc 16.2.0-7) 16.2.0", "cmake version 4.4.0"
+    for versions, old in (
+        ((gcc, "Debian clang version 22.1.8 (1~deb12u1)", "cmake version 5.0.1"), []),
+        (("cc (Debian 14.2.0-19) 14.2.0", gcc, cmake), ["cc"]),
+        ((gcc, "Debian clang version 19.1.7 (3)", "cmake version 3.31.6"), ["c++", "cmake"]),
+        ((gcc, gcc, "cmake version 4.3.9"), ["cmake"]),
+    ):
+        tools = {name: f"echo '{said}'" for name, said in zip(("cc", "c++", "cmake"), versions)}
+        for name, script in {**TOOLS, **tools}.items():
+            os.chmod(workspace.file(f"bin/{name}", f"#!/bin/sh\n{script}\n"), 0o755)
+        env = {"PATH": f"{workspace.path}/bin:{os.environ['PATH']}", "CC": "", "CXX": ""}
+        ran = lib.run([f"{lib.ROOT}/scripts/deps"], env=env, code=1 if old else 0)
+        check_equal(re.findall(r"(\S+) is too old", ran.err), old, ran.err)
+        check_equal("scripts/deps-toolchain" in ran.err, bool(old), ran.err)
+        check_equal("installing" in ran.text, not old, ran.text)
+
+
 def test_without_dpkg_or_root_the_libraries_themselves_count(workspace):
     user = {**TOOLS, "id": "echo 1000", "apt-get": "exit 100"}
     systems = {"other": {}, "no-sudo": user, "refused": {**user, "sudo": "exit 1"}}
