@@ -7,7 +7,7 @@
 #include "storage/storage_bytes.h"
 #include "transport/protocol/msgpack_codec.h"
 
-static const char s_magic[8] = "DTLOGPCE";
+static const char s_magic[8] = {'D', 'T', 'L', 'O', 'G', 'P', 'C', 'E'};
 
 enum { VERSION_AT = 8, HEAD_BYTES_AT = 12 };
 
