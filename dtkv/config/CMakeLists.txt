@@ -12,6 +12,15 @@ dt_library (dt_config
             config_decimal.c config_repeats.c config_schema.c config_schema_rules.c config_secrets.c
     LINK dt_protocol dt_base PkgConfig::YAML PkgConfig::PCRE2 PkgConfig::NLOHMANN)
 
+# The programs must run on systems whose C++ library is older than the compiler's, so they contain their own. It is
+# hidden from libzmq, which loads the system's. The sanitizers need the shared one.
+include (CheckLinkerFlag)
+set (own_runtime -static-libstdc++ -static-libgcc LINKER:--exclude-libs=libstdc++.a)
+check_linker_flag (CXX "${own_runtime}" DT_HAS_STATIC_LIBSTDCXX)
+if (DT_HAS_STATIC_LIBSTDCXX AND NOT DT_SANITIZE)
+    target_link_options (dt_config INTERFACE ${own_runtime})
+endif ()
+
 # Separate, so that a node does not link libjq.
 dt_need_plain (JQ jq jq.h)
 find_path (DT_MUSTACHE_INCLUDE mustache.hpp PATH_SUFFIXES kainjow)

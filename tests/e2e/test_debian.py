@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import glob
 import os
+import re
 
 import debian
 import lib
@@ -25,6 +27,15 @@ def test_they_serve_and_leave_in_order(workspace: lib.Workspace) -> None:
     )
     needed = lib.run(["dpkg-deb", "--field", made[names.index("dongting-server")], "Depends"]).text
     check("libzmq5" in needed and "libhttp-parser" in needed, needed)
+    unpacked = workspace.directory("unpacked")
+    for package in made:
+        lib.run(["dpkg-deb", "--extract", package, unpacked])
+    programs = glob.glob(f"{unpacked}/usr/bin/*") + glob.glob(
+        f"{unpacked}/usr/lib/**/*.so.0", recursive=True
+    )
+    headers = lib.run(["objdump", "-p", *programs]).text
+    of_compiler = re.findall(r"NEEDED +lib(?:stdc|gcc|atomic).*|R(?:UN)?PATH .*", headers)
+    check_equal(of_compiler, [], "what only a machine with this compiler has")
     found = lib.run(["lintian", "--allow-root", "--fail-on", "error", *made], code=None, wait_s=280)
     check_equal(found.code, 0, found.text)
     said = debian.on_a_copy_of_this_machine(
