@@ -15,8 +15,7 @@ const root = `demo-${process.pid}`;
 async function serve(name) {
   const store = await connect(endpoint, { keyFile, encoding: 'utf8' });
   const settings = new Map();
-  let complete;
-  const ready = new Promise((resolve) => (complete = resolve));
+  const { promise: ready, resolve: complete } = Promise.withResolvers();
   const follow = async () => {
     for await (const { type, path, value } of store.watch(`${root}.settings`, { initial: true })) {
       if (type === 'put') settings.set(path, value);

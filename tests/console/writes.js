@@ -16,10 +16,7 @@ const AGAIN = 'This has changed since the last preview';
 
 /** Give the page's next write to `handle`. The result is what that returns. */
 async function catchWrite(handle) {
-  let resolve;
-  const promise = new Promise((done) => {
-    resolve = done;
-  });
+  const { promise, resolve } = Promise.withResolvers();
   await page.route('**/v1/**', async (route) => {
     const request = route.request();
     if (request.method() === 'GET' || request.url().endsWith('/check')) return route.fallback();

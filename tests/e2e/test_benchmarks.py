@@ -205,7 +205,7 @@ def test_bench_render(workspace):
 
 def test_bench_mirror(workspace):
     if lib.run([os.path.join(lib.ROOT, "scripts/deps-js")], code=None, wait_s=300).code:
-        lib.leave_out("bench-mirror", "the JavaScript client needs Node.js 20 and its packages")
+        lib.leave_out("bench-mirror", "the JavaScript client needs Node.js 26 and its packages")
         return
     text = output_of(workspace, "bench-mirror", "--keys", "10", "--reads", "1000")
     check_lines(text, r"^\| JavaScript \| 1000 \| \d+ ns \| \d+ \| \d+ \|$")

@@ -10,7 +10,7 @@ import process from 'node:process';
 import { inspect } from 'node:util';
 
 const [released, today, endpoint] = process.argv.slice(2);
-const ts = createRequire(`${released}/`)('typescript');
+const ts = createRequire(`${released}/`)('typescript/sync');
 
 // Refusals that are on purpose, and have an upgrade step in the changelog.
 const CORRECTED = [
@@ -44,22 +44,23 @@ export function more(options, op) {}
 `;
 
 writeFileSync(`${released}/probe.js`, PROBE);
-const program = ts.createProgram([`${released}/probe.js`], {
-  ...{
-    allowJs: true,
-    strict: true,
-    types: ['node'],
-    typeRoots: [`${released}/node_modules/@types`],
-  },
-  ...{ module: ts.ModuleKind.NodeNext, target: ts.ScriptTarget.ESNext, lib: ['lib.esnext.d.ts'] },
+const compiler = new ts.API({ cwd: released });
+const program = compiler.createProgram([`${released}/probe.js`], {
+  allowJs: true,
+  strict: true,
+  types: ['node'],
+  typeRoots: [`${released}/node_modules/@types`],
+  module: ts.ModuleKind.NodeNext,
+  target: ts.ScriptTarget.ESNext,
+  lib: ['lib.esnext.d.ts'],
 });
-const checker = program.getTypeChecker();
+const { checker } = program.getProject();
 const typeOf = (symbol) => checker.getTypeOfSymbol(symbol);
 const [resultsSignature, moreSignature] = program
   .getSourceFile(`${released}/probe.js`)
   .statements.map((statement) => checker.getSignatureFromDeclaration(statement));
 const resultTypes = checker.getAwaitedType(resultsSignature.getReturnType()).getProperties();
-const [optionsType, opType] = moreSignature.parameters.map(typeOf);
+const [optionsType, opType] = moreSignature.getParameters().map(typeOf);
 const OPERATION = Symbol('an operation of the package under test');
 
 /** Values of a type. The first one is the most ordinary. */
@@ -67,15 +68,14 @@ function samples(type, depth = 0, name = '') {
   const is = (flags) => type.flags & flags;
   const { TypeFlags } = ts;
   if (name === 'encoding') return ['utf8', undefined];
-  if (type.isUnion()) {
-    const all = type.types.flatMap((each) => samples(each, depth));
+  if (type.isUnionType()) {
+    const all = type.getTypes().flatMap((each) => samples(each, depth));
     return [...all.filter(Boolean), ...all.filter((value) => !value)];
   }
   if (is(TypeFlags.Undefined)) return [undefined];
   if (is(TypeFlags.Null)) return [null];
   if (is(TypeFlags.Never)) return [];
-  if (is(TypeFlags.BooleanLiteral)) return [type.intrinsicName === 'true'];
-  if (type.isLiteral()) return [type.value];
+  if (type.isLiteralType()) return [type.value];
   if (is(TypeFlags.Number)) return name === 'timeout' ? [1000, 0, 0.5, -1, Infinity] : [1000, 0];
   if (is(TypeFlags.BigInt)) return [1n];
   if (!is(TypeFlags.Object | TypeFlags.Intersection)) return ['k'];
@@ -86,7 +86,8 @@ function samples(type, depth = 0, name = '') {
     Operation: [OPERATION],
     Iterable: [[['k', 'v']], new Map([['k', 'v']])],
   };
-  if (Object.hasOwn(special, type.symbol?.name)) return special[type.symbol.name];
+  const typeName = type.getSymbol()?.name;
+  if (Object.hasOwn(special, typeName)) return special[typeName];
   if (type.getCallSignatures().length) return [() => {}];
   if (checker.isArrayType(type)) {
     return [...samples(checker.getTypeArguments(type)[0], depth).map((item) => [item]), []];
@@ -116,7 +117,7 @@ function objectSamples(type, depth) {
 
 /** Lists of arguments, in each of which one argument varies. */
 function* argumentLists(signature, results) {
-  const choices = signature.parameters.map((parameter) => {
+  const choices = signature.getParameters().map((parameter) => {
     const type = typeOf(parameter);
     const fits = (other) => checker.isTypeAssignableTo(other, type);
     return [
@@ -163,7 +164,7 @@ async function refusal(version, owner, name, given) {
 const [before, now] = [await load(released), await load(today)];
 const broken = new Map(); // One call for each message.
 let accepted = 0;
-const owners = { store: typeOf(resultsSignature.parameters[0]), op: opType };
+const owners = { store: typeOf(resultsSignature.getParameters()[0]), op: opType };
 for (const [owner, type] of Object.entries(owners)) {
   for (const member of type.getProperties()) {
     const { name } = member;
@@ -181,6 +182,7 @@ for (const [owner, type] of Object.entries(owners)) {
     }
   }
 }
+compiler.close();
 for (const refused of broken.values()) console.log(refused);
 assert.equal(broken.size, 0, 'calls are refused');
 assert.ok(accepted > 2000, `the release accepted only ${accepted} calls`);

@@ -55,7 +55,7 @@ export function exportDirectory(directory) {
       'GET',
       `documents/${directory}?format=${format.value}&no_types=${plain.checked}${profileParameter(profile)}`,
     );
-    const { ending } = FORMATS[/** @type {keyof FORMATS} */ (format.value)];
+    const { ending } = FORMATS[/** @type {keyof typeof FORMATS} */ (format.value)];
     const name = unescaped(directory.split('/').at(-2) ?? 'keys');
     download(`${name}.${ending}`, answer.data);
   });

@@ -14,16 +14,8 @@ export function onAbort(signal, abort) {
   return () => signal.removeEventListener('abort', abort);
 }
 
-/**
- * A signal that is aborted with the first of several, until `forget` is called. AbortSignal.any cannot be undone:
- * in Node.js 20 every use of it stays attached to a long-lived signal.
- * @param {(AbortSignal | undefined)[]} signals
- */
-export function firstOf(signals) {
-  const first = new AbortController();
-  const listeners = signals.map((signal) => onAbort(signal, () => first.abort(signal?.reason)));
-  return { signal: first.signal, forget: () => listeners.forEach((forget) => forget()) };
-}
+/** A signal that is aborted with the first of several. @param {(AbortSignal | undefined)[]} signals */
+export const firstOf = (signals) => AbortSignal.any(signals.filter((signal) => !!signal));
 
 /**
  * Wait until `begin` calls back; reject with the signal's reason if that comes first.
@@ -33,9 +25,8 @@ export function firstOf(signals) {
  */
 export async function until(signal, begin) {
   signal?.throwIfAborted();
-  /** @type {() => void} */
-  let wake = () => {};
-  const woken = new Promise((resolve) => (wake = () => resolve(undefined)));
+  const { promise: woken, resolve } = Promise.withResolvers();
+  const wake = () => resolve(undefined);
   const stop = begin(wake);
   const forget = onAbort(signal, wake);
   await woken;

@@ -110,12 +110,8 @@ export class Client {
     const late = new AbortController();
     const end = () => late.abort(this.core.timedOut(this.core.locate(paths)));
     const alarm = this.enter((core) => core.alarms.after(timeout, end));
-    const first = firstOf([signal, late.signal, this.#closing.signal]);
-    const forget = () => {
-      this.core.alarms.cancel(alarm);
-      first.forget();
-    };
-    return { signal: first.signal, forget };
+    const forget = () => this.core.alarms.cancel(alarm);
+    return { signal: firstOf([signal, late.signal, this.#closing.signal]), forget };
   }
 
   /** @param {number} timeout in ms @param {AbortSignal} [signal] */

@@ -100,7 +100,7 @@ export class Job {
     this.#take.restartTimer();
   }
 
-  /** @param {keyof ACTIONS} action @param {string[]} names of its options @param {IArguments} given */
+  /** @param {keyof typeof ACTIONS} action @param {string[]} names of its options @param {IArguments} given */
   #settle(action, names, given) {
     const make = (/** @type {object} */ own) => {
       checkOptions(action, own, names);
@@ -111,7 +111,7 @@ export class Job {
 
   /**
    * @param {Job[]} jobs consecutive ones of one take
-   * @param {keyof ACTIONS} action @param {{ delay?: number, reason?: unknown }} options
+   * @param {keyof typeof ACTIONS} action @param {{ delay?: number, reason?: unknown }} options
    */
   static #settling(jobs, action, { delay, reason }) {
     const { path, token } = jobs[0].#take;

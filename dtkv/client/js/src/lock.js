@@ -3,7 +3,7 @@
 
 import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
-import { Waiters, firstOf, onAbort, pause } from './abort.js';
+import { Waiters, onAbort, pause } from './abort.js';
 import { refusal } from './core.js';
 import { LockSessions } from './lock_sessions.js';
 import * as protocol from './protocol.js';
@@ -117,7 +117,7 @@ export async function acquire(client, path, { ttl, wait, mode, permits, value, s
   for (;;) {
     signal.throwIfAborted();
     const lock = new Lock(client, path, ttl);
-    const { signal: either, forget } = firstOf([signal, lock.signal]);
+    const either = AbortSignal.any([signal, lock.signal]);
     let token = 0;
     let kept = false;
     try {
@@ -142,7 +142,6 @@ export async function acquire(client, path, { ttl, wait, mode, permits, value, s
       signal.throwIfAborted();
       if (!lock.signal.aborted) throw error;
     } finally {
-      forget();
       if (!kept) await lock.release();
     }
     await pause(10, signal);

@@ -65,11 +65,13 @@ const honoured = {
 
 /** The flags among an operation's options, once all of them are checked. @param {string} operation @param {any} options */
 function flags(operation, options) {
-  const names = honoured[/** @type {keyof honoured} */ (operation)] ?? [];
+  const names = honoured[/** @type {keyof typeof honoured} */ (operation)] ?? [];
   checkOptions(operation, options, names);
   let sum = 0;
   for (const name in options) {
-    if (options[name] && names.includes(name)) sum |= bits[/** @type {keyof bits} */ (name)] ?? 0;
+    if (options[name] && names.includes(name)) {
+      sum |= bits[/** @type {keyof typeof bits} */ (name)] ?? 0;
+    }
   }
   return sum;
 }
@@ -175,12 +177,8 @@ function nodeWithMeta(item, encoding) {
   const result = bareNode(item, encoding);
   const meta = item[2];
   if (!meta) return result;
-  // Not `...result`: Node.js 20 takes about a microsecond for each property that follows a spread.
   return {
-    value: result.value,
-    directory: result.directory,
-    lock: result.lock,
-    temporary: result.temporary,
+    ...result,
     createIndex: exact(meta[0]),
     modifyIndex: exact(meta[1]),
     version: exact(meta[2]),

@@ -290,7 +290,7 @@ export class Worker extends ClosingIterator {
     try {
       // The error of `run` may end the process, so its last jobs are given back first.
       if (this.#isInRun && this.#options.signal?.aborted) await this.#endTakes();
-      return await this.#find(count, first.signal);
+      return await this.#find(count, first);
     } catch (error) {
       const ended = this.#endTakes().then(() => {
         if (!signal?.aborted) this.#leaveSignals?.(); // otherwise only one wait has ended
@@ -299,7 +299,6 @@ export class Worker extends ClosingIterator {
       await ended;
       return [];
     } finally {
-      first.forget();
       this.#busy = false;
     }
   }
