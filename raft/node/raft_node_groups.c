@@ -254,7 +254,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                        .check_ms = s_check_ms (node),
                                                        .env = s_env (node, self),
                                                        .reserve = options->reserve,
-                                                       .keeps_past = self->past.budget && node->past,
+                                                       .keeps_past = self->past.budget != NULL,
                                                        .tail_bytes = tail_bytes,
                                                        .giving_way_ns = &node->past_budget.giving_way_ns,
                                                    });
