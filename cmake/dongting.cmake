@@ -28,6 +28,8 @@ add_compile_options (-Wall -Wextra -Wshadow -Wvla -fno-strict-aliasing
                      $<$<COMPILE_LANGUAGE:C>:-Wstrict-prototypes>
                      $<$<COMPILE_LANGUAGE:C>:-Wmissing-prototypes>)
 add_compile_definitions (_GNU_SOURCE)
+# Otherwise GCC lets {0} clear only the first member of a union. Our code and that of protobuf-c rely on all of it.
+add_compile_options ($<$<COMPILE_LANG_AND_ID:C,GNU>:-fzero-init-padding-bits=unions>)
 
 # GCC clears and copies structures of some 100 bytes by `rep stos` and `rep movs`, which take longer
 # to begin than the rest takes; a decoded request has 232. Others do not, and do not know these options.
