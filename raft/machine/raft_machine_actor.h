@@ -133,6 +133,7 @@ typedef struct {
     uint64_t offset;         // In the snapshot's content. At 0, the snapshot actor chooses the base:
     raft_past_start_t start; // the newest one that is this old, or else the oldest one.
     uint64_t index, term;    // Of the base. 0 stands for the empty state.
+    uint64_t latest_ms;      // Its entry was written by then. UINT64_MAX for the empty state.
     bool is_oldest;
     int rc;            // 0, or why the base cannot be read.
     dt_buffer_t bytes; // Owned. It is empty after the last piece.

@@ -99,7 +99,7 @@ static void s_refuse_failed (raft_machine_host_t *self, const net_requests_t *re
               failure == DT_ERR_NO_MEMORY
                   ? "the node lacks the memory for a second copy of the group, which it needs to "
                     "read its past; give it more memory"
-                  : "the files with this node's past are damaged; a later time may work");
+                  : "the files with this node's past are damaged or gone; a later time may work");
 }
 
 // Returns 0 if the read is answered, or else what ops.ask has returned.
@@ -217,8 +217,9 @@ static void s_on_failure (raft_machine_host_t *self)
 {
     raft_machine_past_t *past = self->past_reads;
     const int failure = past->replay->failure;
+    const bool is_outdated = past->replay->base < atomic_load (&self->past->index);
     raft_replay_destroy (&past->replay);
-    while (failure != DT_ERR_NOT_FOUND && past->count > 0) { // Otherwise a later base is tried.
+    while (!is_outdated && past->count > 0) { // Otherwise a later base is tried.
         s_refuse_failed (self, past->reads->requests, failure);
         s_drop_read (past, 0);
     }

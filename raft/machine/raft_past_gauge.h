@@ -23,4 +23,11 @@ typedef struct {
     _Atomic uint64_t expires_ms; // From then on that base is too old to be needed; 0: never.
 } raft_past_gauge_t;
 
+// When a base was current, if the log lacks its own entry. That entry was written by `latest_ms`, and the
+// next one at `next_ms`, which is 0 if there is none. Returns 0 if neither tells.
+static inline uint64_t raft_past_base_ms (uint64_t latest_ms, uint64_t next_ms)
+{
+    return latest_ms == UINT64_MAX || (next_ms != 0 && next_ms < latest_ms) ? next_ms : latest_ms;
+}
+
 #endif // RAFT_PAST_GAUGE_H

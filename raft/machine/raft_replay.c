@@ -88,6 +88,7 @@ static int s_finish_base (raft_replay_t *self)
         talk->tell_pacer (self->machine, &self->host->pacer);
     }
     self->applied = piece->index;
+    self->latest_ms = piece->latest_ms;
     self->next = MAX (piece->index, 1);
     self->piece->message.free_fn (&self->piece->message);
     self->piece = NULL;
@@ -117,9 +118,18 @@ static int s_load (raft_replay_t *self)
 
 // --- the log -------------------------------------------------------------------------------------
 
+static void s_date (raft_replay_t *self, uint64_t wall_ms)
+{
+    if (self->latest_ms != 0 && wall_ms != 0) {
+        self->host->talk.past->tell_start (self->machine, wall_ms);
+        self->latest_ms = 0;
+    }
+}
+
 static int s_compare (raft_replay_t *self)
 {
     const raft_machine_host_t *host = self->host;
+    s_date (self, raft_past_base_ms (self->latest_ms, 0));
     if (self->applied != self->target ||
         self->machine->ops->digest (self->machine) != self->target_digest) {
         dt_log_warn (
@@ -151,10 +161,8 @@ static int s_apply (raft_replay_t *self)
     }
     dt_entry_t entry; // It is laid out as the log's, which raft_machine_actor.c asserts.
     memcpy (&entry, log_batch_entry (self->batch, self->next++), sizeof entry);
-    if (!self->is_dated && entry.wall_ms != 0) {
-        self->host->talk.past->tell_start (self->machine, entry.wall_ms);
-        self->is_dated = true;
-    }
+    s_date (self, entry.index == self->base ? entry.wall_ms
+                                            : raft_past_base_ms (self->latest_ms, entry.wall_ms));
     int code = 0;
     if (entry.index > self->applied) {
         dt_buffer_clear (&self->host->body);
@@ -175,7 +183,7 @@ static void s_on_read (raft_replay_t *self, log_writer_read_done_t *done)
     self->due_ns = 0;
     if (done->rc == DT_ERR_NOT_FOUND && self->next == self->applied) {
         self->next++; // The log begins right after the base.
-    } else if (done->rc == DT_ERR_NOT_FOUND && self->next > atomic_load (&host->past->index)) {
+    } else if (done->rc == DT_ERR_NOT_FOUND && !done->is_compacted) {
         self->due_ns = host->env->now_ns (host->env) + UNWRITTEN_NS;
     } else if (done->rc != 0) {
         s_fail (self, done->rc);
@@ -192,6 +200,7 @@ void raft_replay_take (raft_replay_t *self, actor_message_t *message)
     if (self && self->serial == serial && self->state != RAFT_REPLAY_FAILED) {
         if (is_base) {
             self->piece = (machine_base_t *) message;
+            self->base = self->piece->index;
             self->is_oldest = self->piece->is_oldest;
             self->base_bytes = self->piece->total_bytes;
             self->fed_bytes = 0;

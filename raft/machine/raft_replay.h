@@ -25,7 +25,8 @@ typedef struct {
     uint64_t serial; // It tells its answers from those for earlier replays.
     raft_past_start_t start; // As it was asked for.
     bool is_oldest;          // No replay can begin earlier.
-    bool is_dated;           // The machine has been told the time of its base.
+    uint64_t base;           // The index of its base.
+    uint64_t latest_ms;      // As in machine_base_t; or 0 once the machine has been told its time.
     machine_base_t *piece;   // Owned: the part of the base that is being fed; or NULL.
     size_t fed_bytes;        // Of that piece.
     uint64_t base_bytes;     // Of the whole base.

@@ -123,7 +123,7 @@ static int s_prune_once (raft_snapshots_t *self)
     }
     const bool erases = self->base >= self->erased && count > 0 &&
                         infos[(count < LISTED_MAX ? count : LISTED_MAX) - 1].index < self->erased;
-    if (erases) {
+    if (self->base >= self->erased) {
         raft_snapshot_past_end (self, self->erased);
     }
     unsigned keep = erases || raft_snapshots_lack_room (self) ? 1 : self->options.keep;

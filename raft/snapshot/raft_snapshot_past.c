@@ -10,6 +10,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/snapshot/raft_snapshot_internal.h"
+#include "transport/protocol/protocol_stamp.h"
 
 enum {
     LISTED_MAX = 64,
@@ -121,7 +122,14 @@ static void s_run_prune (void *argument)
     raft_snapshots_fiber_ended (argument);
 }
 
-// The time of a base is that of its own entry, or else that of the next one.
+// A snapshot is written after its entry, but by this node's clock instead of the leader's.
+static uint64_t s_latest_ms (const raft_snapshots_t *self, const raft_base_t *base)
+{
+    return base->log.index == 0 ? UINT64_MAX
+                                : base->created_ms + (self->peers ? PROTOCOL_SKEW_MS : 0);
+}
+
+// The time of a base is that of its own entry. If the log begins later, see raft_past_base_ms.
 static void s_ask_time (raft_snapshots_t *self, uint64_t base, uint64_t index)
 {
     log_writer_read_t *read = log_writer_message_new (LOG_WRITER_READ);
@@ -135,13 +143,17 @@ static void s_ask_time (raft_snapshots_t *self, uint64_t base, uint64_t index)
 void raft_snapshot_past_on_read (raft_snapshots_t *self, const log_writer_read_done_t *done)
 {
     const uint64_t wall_ms = done->batch ? done->batch->entries[0].wall_ms : 0;
-    if (done->cookie != atomic_load (&self->options.past->index)) {
+    const raft_base_t *base = self->past.bases;
+    if (done->cookie != atomic_load (&self->options.past->index) ||
+        done->cookie != base->log.index) {
         return;
     }
     if (wall_ms == 0 && (done->batch || done->first == done->cookie)) {
         s_ask_time (self, done->cookie, done->first + 1);
     } else {
-        atomic_store (&self->options.past->wall_ms, wall_ms);
+        const uint64_t latest_ms = s_latest_ms (self, base);
+        atomic_store (&self->options.past->wall_ms,
+                      done->first == done->cookie ? wall_ms : raft_past_base_ms (latest_ms, wall_ms));
     }
 }
 
@@ -208,9 +220,9 @@ static void s_run_read (void *argument)
     raft_snapshots_fiber_ended (self);
 }
 
-// A snapshot is written after its entry, so its own date errs on the safe side.
-static void s_choose (const raft_past_t *past, machine_base_t *piece)
+static void s_choose (const raft_snapshots_t *self, machine_base_t *piece)
 {
+    const raft_past_t *past = &self->past;
     uint32_t at = past->count > 0 ? past->count - 1 : 0;
     while (at > 0 && (past->bases[at].created_ms > piece->start.wall_ms ||
                       past->bases[at].log.index > piece->start.index)) {
@@ -218,13 +230,17 @@ static void s_choose (const raft_past_t *past, machine_base_t *piece)
     }
     piece->index = past->bases[at].log.index;
     piece->term = past->bases[at].log.term;
+    const raft_past_gauge_t *gauge = self->options.past; // It may have seen an entry that has gone since.
+    const uint64_t known_ms =
+        piece->index > 0 && atomic_load (&gauge->index) == piece->index ? atomic_load (&gauge->wall_ms) : 0;
+    piece->latest_ms = known_ms ? known_ms : s_latest_ms (self, &past->bases[at]);
     piece->is_oldest = at == 0;
 }
 
 void raft_snapshot_past_read (raft_snapshots_t *self, machine_base_t *piece)
 {
     if (piece->offset == 0) {
-        s_choose (&self->past, piece);
+        s_choose (self, piece);
     }
     const s_reading_t reading = {self, piece};
     raft_snapshots_fiber_start (self, "base", s_run_read, dt_memdup (&reading, sizeof reading));

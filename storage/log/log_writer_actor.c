@@ -208,6 +208,7 @@ static void s_read (log_writer_t *self, const log_writer_read_t *read)
     if (log_store_term (self->store, read->first - 1, &done->previous_term) != 0) {
         done->previous_term = 0;
     }
+    done->is_compacted = read->first < log_store_first (self->store);
     if (read->is_optional) {
         actor_answer (self->actor, read->reply_to ? read->reply_to : self->owner, &done->message);
         return;

@@ -150,6 +150,7 @@ typedef struct {
     uint64_t first;     // as asked for
     uint64_t cookie;    // as asked for
     log_batch_t *batch; // owned: a first part of what was wanted; NULL: rc is not 0
+    bool is_compacted;  // The log begins after `first`.
     uint64_t previous_term; // Of the entry before `first`; 0 if the log does not know it.
 } log_writer_read_done_t;
 

@@ -375,14 +375,21 @@ static void s_write_much (int rounds)
     few_nodes_pass (&s_world, 2000);
 }
 
-// The first state is refused, and the time that the refusal names is the first that works.
-static void s_expect_shortened (void)
+// The first state is refused. Returns the time that the refusal names.
+static uint64_t s_expect_refusal (void)
 {
     ck_assert (!s_judge_time (s_states[1].from_ms));
     const char *time = strstr (s_world.text, "the earliest time is ");
     uint64_t earliest_ms;
     ck_assert_msg (time && dt_calendar_read (strrchr (time, ' ') + 1, &earliest_ms), "%s",
                    s_world.text);
+    return earliest_ms;
+}
+
+// That time is the first that works.
+static void s_expect_shortened (void)
+{
+    const uint64_t earliest_ms = s_expect_refusal ();
     ck_assert_msg (s_judge_time (earliest_ms), "%s", s_world.text);
     ck_assert (!s_judge_time (earliest_ms - 1));
 }
@@ -624,6 +631,31 @@ START_TEST (an_erasure_reaches_all_files_despite_crashes)
 }
 END_TEST
 
+// The first state is refused at once, and the refusal names a time that works and is not after this one.
+static void s_expect_shortened_to (uint64_t time_ms)
+{
+    const uint64_t earliest_ms = s_expect_refusal ();
+    ck_assert_uint_le (earliest_ms, time_ms);
+    ck_assert_msg (s_judge_time (earliest_ms), "%s", s_world.text);
+}
+
+// The erasure's snapshot is the group's first, and the log then lacks the entry that would give its time.
+START_TEST (the_first_write_after_an_erasure_can_be_undone)
+{
+    s_setup (1, (few_node_t){.past_age_ms = HOUR_MS});
+    s_write (0, false);
+    s_write (0, false);
+    s_erase (1, "");
+    few_nodes_pass (&s_world, 5000);
+    s_expect_shortened_to (s_now_ms () - 2000);
+    const uint64_t time_ms = s_now_ms () - 1000;
+    s_write (0, true);
+    s_make_noise (1, _i * 64);
+    ck_assert_msg (s_judge_time (time_ms), "%s", s_world.text);
+    s_expect_shortened_to (time_ms);
+}
+END_TEST
+
 static void s_teardown (void)
 {
     few_nodes_deinit (&s_world);
@@ -644,6 +676,7 @@ int main (void)
     tcase_add_loop_test (tcase, the_past_gives_way_before_a_write_is_refused, 0, 2);
     tcase_add_test (tcase, damage_to_the_past_stops_no_group);
     tcase_add_test (tcase, an_erased_path_is_refused_by_the_replay_and_others_are_not);
+    tcase_add_loop_test (tcase, the_first_write_after_an_erasure_can_be_undone, 0, 2);
     tcase_add_test (tcase, too_many_erased_paths_become_their_directory);
     tcase_add_loop_test (tcase, an_erasure_reaches_all_files_despite_crashes, 0,
                          seeds ? (int) strtol (seeds, NULL, 10) : 8);
