@@ -13,6 +13,7 @@
 #include "dtkv/backup/backup_upload.h"
 
 // Times are in ms on the monotonic clock, unless they say otherwise.
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the fields are grouped by topic.
 typedef struct {
     const backup_schedule_options_t *options; // Borrowed.
     const backup_store_t *store;              // Borrowed.

@@ -590,9 +590,9 @@ int config_export (const config_options_t *options, config_format_t format,
                          "a list is written as list.0; leave out --no-types for Spring's list[0]");
         }
         document = plain = config_without_types (document);
-    }
-    if (plain && format == CONFIG_FORMAT_YAML) {
-        s_unmark (plain); // Otherwise `yes` would be a boolean for YAML 1.1.
+        if (format == CONFIG_FORMAT_YAML) {
+            s_unmark (plain); // Otherwise `yes` would be a boolean for YAML 1.1.
+        }
     }
     const int rc = config_write (format, document, out, error);
     if (rc == 0 && format == CONFIG_FORMAT_ENV) {

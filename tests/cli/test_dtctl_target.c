@@ -58,6 +58,7 @@ static int s_count (void)
 {
     int count = -2; // `.` and `..`
     DIR *folder = opendir (".");
+    ck_assert_ptr_nonnull (folder);
     while (readdir (folder)) {
         count++;
     }

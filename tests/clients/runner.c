@@ -301,6 +301,7 @@ int main (void)
         json_t *request = json_loads (line, JSON_ALLOW_NUL, &error);
         if (!request) {
             fprintf (stderr, "runner: %s: %s\n", error.text, line);
+            free (line);
             return 2;
         }
         pthread_t thread;
@@ -309,6 +310,7 @@ int main (void)
         pthread_mutex_unlock (&s_mutex);
         if (pthread_create (&thread, NULL, s_on_line, request)) {
             perror ("runner: no thread for a call");
+            free (line);
             return 1;
         }
     }
