@@ -20,7 +20,7 @@ typedef struct {
 
 static inline dt_piece_t dt_piece (uint32_t usual_bytes)
 {
-    return (dt_piece_t){usual_bytes, usual_bytes, false};
+    return (dt_piece_t) {usual_bytes, usual_bytes, false};
 }
 
 // Choose the next size, after a piece of `bytes` has taken so long.

@@ -7,9 +7,9 @@
 
 enum { OVERHEAD_BYTES = crypto_secretbox_NONCEBYTES + crypto_secretbox_MACBYTES };
 
-_Static_assert(BACKUP_SEALED_KEY_BYTES == BACKUP_KEY_BYTES + crypto_box_SEALBYTES, "sealed box");
-_Static_assert(BACKUP_KEY_BYTES == crypto_secretbox_KEYBYTES, "secret box");
-_Static_assert(BACKUP_KEY_BYTES == crypto_secretstream_xchacha20poly1305_KEYBYTES, "stream");
+_Static_assert (BACKUP_SEALED_KEY_BYTES == BACKUP_KEY_BYTES + crypto_box_SEALBYTES, "sealed box");
+_Static_assert (BACKUP_KEY_BYTES == crypto_secretbox_KEYBYTES, "secret box");
+_Static_assert (BACKUP_KEY_BYTES == crypto_secretstream_xchacha20poly1305_KEYBYTES, "stream");
 
 void backup_cipher_init (void)
 {

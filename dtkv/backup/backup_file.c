@@ -51,7 +51,7 @@ backup_file_t *backup_file_new (int fd, const char *name, const backup_key_t *ke
                                 backup_why_t *why)
 {
     // The state of the hash needs a stricter alignment than malloc gives.
-    backup_file_t *self = dt_aligned_new (_Alignof(backup_file_t), sizeof *self);
+    backup_file_t *self = dt_aligned_new (_Alignof (backup_file_t), sizeof *self);
     memset (self, 0, sizeof *self);
     self->fd = fd;
     self->why = why;

@@ -68,7 +68,7 @@ static int s_read (void *context, uint8_t *data, size_t *bytes)
     size_t done = self->start_bytes;
     memmove (data, self->start, done);
     self->start_bytes = 0;
-    for (ssize_t count = 1; count != 0 && done<*bytes; done += count> 0 ? (size_t) count : 0) {
+    for (ssize_t count = 1; count != 0 && done < *bytes; done += count > 0 ? (size_t) count : 0) {
         count = read (self->source, data + done, *bytes - done);
         if (self->is_interrupted && self->is_interrupted ()) {
             return DT_ERR_INTERRUPTED;

@@ -23,7 +23,7 @@ typedef struct {
     char magic[TMAGLEN], version[TVERSLEN], rest[247];
 } s_header_t;
 
-_Static_assert(sizeof (s_header_t) == BLOCK_BYTES, "a header is one block");
+_Static_assert (sizeof (s_header_t) == BLOCK_BYTES, "a header is one block");
 
 static const uint8_t s_zeros[2 * BLOCK_BYTES];
 

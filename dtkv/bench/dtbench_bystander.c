@@ -80,7 +80,7 @@ static uint32_t s_watch (s_probe_t *self)
 
 static void *s_probe_run (void *argument)
 {
-    static uint32_t (*const requests[PROBES]) (s_probe_t * self) = {s_put, s_get, s_watch};
+    static uint32_t (*const requests[PROBES]) (s_probe_t *self) = {s_put, s_get, s_watch};
     s_probe_t *self = argument;
     do {
         const uint64_t begun_ns = dtbench_now_ns ();

@@ -18,13 +18,10 @@ typedef struct {
 dtctl_caller_t dtctl_caller (dtctl_t *dtctl);
 
 // The same as a pointer, which is valid until the end of the enclosing block.
-#define DTCTL_CALLER(dtctl) (&(dtctl_caller_t[]) { dtctl_caller (dtctl) } -> base)
+#define DTCTL_CALLER(dtctl) (&(dtctl_caller_t[]) {dtctl_caller (dtctl)}->base)
 
 // For the commands that show changes. A command that shows no values also needs no masking.
-#define DTCTL_FLAG_REVEAL                                                                          \
-    {                                                                                              \
-        "reveal", 0, NULL, "show the values that are marked as secret", false                      \
-    }
+#define DTCTL_FLAG_REVEAL {"reveal", 0, NULL, "show the values that are marked as secret", false}
 bool dtctl_reveals (const dtctl_t *dtctl);
 
 // Add the field `secret` to a JSON record if one of its values is masked.

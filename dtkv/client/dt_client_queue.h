@@ -22,11 +22,8 @@ extern "C" {
 
 // Topics -----------------------------------------------------------------------------------------
 
-#define DT_UNCHANGED UINT64_MAX // A setting that keeps its value.
-#define DT_TOPIC_UNCHANGED                                                                         \
-    {                                                                                              \
-        DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED                       \
-    }
+#define DT_UNCHANGED       UINT64_MAX // A setting that keeps its value.
+#define DT_TOPIC_UNCHANGED {DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED}
 
 // When a topic deletes messages. With all settings 0, it keeps them until it is trimmed.
 typedef struct {
@@ -52,10 +49,8 @@ typedef struct {
 } dt_topic_t;
 
 #define DT_QUEUE_UNCHANGED                                                                         \
-    {                                                                                              \
-        DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED,        \
-            DT_UNCHANGED                                                                           \
-    }
+    {DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED,                                       \
+     DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED}
 
 // The settings of a work queue (dt_client_work.h). Initialize them with DT_QUEUE_UNCHANGED, which
 // gives a new queue the defaults.
@@ -70,9 +65,7 @@ typedef struct {
 } dt_queue_settings_t;
 
 #define DT_QUEUE_FLOW_UNCHANGED                                                                    \
-    {                                                                                              \
-        DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED         \
-    }
+    {DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED, DT_UNCHANGED}
 
 // Further settings of a work queue. Initialize them with
 // DT_QUEUE_FLOW_UNCHANGED. A rate that is given without its period is per second.

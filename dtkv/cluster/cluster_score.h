@@ -16,9 +16,9 @@ typedef struct {
     cluster_measure_t last;
 } cluster_layer_t;
 
-#define CLUSTER_LAYER_REPLICAS ((cluster_layer_t){CLUSTER_MEASURE_REPLICAS, CLUSTER_MEASURE_LOAD})
+#define CLUSTER_LAYER_REPLICAS ((cluster_layer_t) {CLUSTER_MEASURE_REPLICAS, CLUSTER_MEASURE_LOAD})
 #define CLUSTER_LAYER_LEADERS                                                                      \
-    ((cluster_layer_t){CLUSTER_MEASURE_LEADERS, CLUSTER_MEASURE_LEADER_LOAD})
+    ((cluster_layer_t) {CLUSTER_MEASURE_LEADERS, CLUSTER_MEASURE_LEADER_LOAD})
 
 // Compute the averages, over the nodes that take part. Steps between such nodes do not change them.
 void cluster_score_rescale (cluster_model_t *model);

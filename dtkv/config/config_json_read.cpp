@@ -278,8 +278,7 @@ int config_jsonc_read (config_reader_t *reader)
                 return CONFIG_SYNTAX (reader, "the comment has no closing */");
             }
             end += at[1] == '*' ? 2 : 0;
-            std::replace_if (
-                at, end, [] (char byte) { return byte != '\n'; }, ' ');
+            std::replace_if (at, end, [] (char byte) { return byte != '\n'; }, ' ');
         } else if (!config_is_in (*at, SPACE)) {
             if (comma && config_is_in (*at, "]}")) {
                 *comma = ' ';

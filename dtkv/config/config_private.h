@@ -70,22 +70,22 @@ typedef struct {
     size_t bytes;
 } config_span_t;
 
-#define CONFIG_EMPTY ((config_span_t){"", 0})
+#define CONFIG_EMPTY ((config_span_t) {"", 0})
 
 static inline config_span_t config_span (const dt_buffer_t *buffer)
 {
-    return buffer->data ? (config_span_t){(const char *) buffer->data, buffer->bytes}
+    return buffer->data ? (config_span_t) {(const char *) buffer->data, buffer->bytes}
                         : CONFIG_EMPTY;
 }
 
 static inline config_span_t config_name (const config_value_t *value)
 {
-    return value->name ? (config_span_t){value->name, value->name_bytes} : CONFIG_EMPTY;
+    return value->name ? (config_span_t) {value->name, value->name_bytes} : CONFIG_EMPTY;
 }
 
 static inline config_span_t config_text (const config_value_t *value)
 {
-    return (config_span_t){value->text, value->bytes};
+    return (config_span_t) {value->text, value->bytes};
 }
 
 static inline void config_print (dt_buffer_t *out, const char *text)

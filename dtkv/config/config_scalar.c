@@ -58,10 +58,10 @@ unsigned config_digit (char byte)
     return lower >= 'a' && lower <= 'f' ? (unsigned) (lower - 'a' + 10) : 16;
 }
 
-_Static_assert(CONFIG_NUMBER == (int) PROTOCOL_TYPE_NUMBER &&
-                   CONFIG_DATETIME == (int) PROTOCOL_TYPE_DATETIME &&
-                   CONFIG_LIST == (int) PROTOCOL_TYPE_LIST,
-               "a type has one number");
+_Static_assert (CONFIG_NUMBER == (int) PROTOCOL_TYPE_NUMBER &&
+                    CONFIG_DATETIME == (int) PROTOCOL_TYPE_DATETIME &&
+                    CONFIG_LIST == (int) PROTOCOL_TYPE_LIST,
+                "a type has one number");
 
 bool config_type_accepts (config_type_t type, const char *text, size_t bytes)
 {

@@ -65,7 +65,7 @@ typedef struct {
     config_rule_fn *apply; // NULL for an annotation, or if another keyword reads this one
 } config_keyword_t;
 
-#define CONFIG_ADDRESS(pointer) ((config_span_t){(const char *) &(pointer), sizeof (void *)})
+#define CONFIG_ADDRESS(pointer) ((config_span_t) {(const char *) &(pointer), sizeof (void *)})
 
 #define CONFIG_BAD_SCHEMA(self, part, ...)                                                         \
     (config_error_set ((self)->error, (self)->file, (part)->line, part, __VA_ARGS__),              \

@@ -13,7 +13,7 @@ static uint32_t s_either (uint32_t agreed, uint32_t usual)
 // A copy of the rules can arrive before the group has the level for all of their lines.
 static void s_follow_rights (dtkv_store_t *self)
 {
-    _Static_assert(DT_LEVEL_NARROW_RIGHTS == DT_LEVEL_CORRECTIONS, "one flag stands for both");
+    _Static_assert (DT_LEVEL_NARROW_RIGHTS == DT_LEVEL_CORRECTIONS, "one flag stands for both");
     const uint64_t unknown = self->agreed.has_level_11 ? 0 : PROTOCOL_RIGHTS_NARROW;
     const bool differs = unknown != self->usual.unknown_rights;
     self->limits.unknown_rights = self->usual.unknown_rights = unknown;

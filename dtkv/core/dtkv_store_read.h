@@ -15,7 +15,7 @@ static inline dtkv_permit_t dtkv_store_permit (const dtkv_store_t *self,
                                                const dtkv_access_t *access,
                                                const dtkv_principal_t *who)
 {
-    return (dtkv_permit_t){
+    return (dtkv_permit_t) {
         .tree = &self->tree,
         .access = access,
         .limits = &self->limits,
@@ -65,7 +65,7 @@ static inline int dtkv_store_admit (dtkv_store_t *self, const dt_entry_t *entry,
 static inline dtkv_context_t dtkv_store_context (dtkv_store_t *self, const dt_entry_t *entry,
                                                  dt_buffer_t *body)
 {
-    return (dtkv_context_t){
+    return (dtkv_context_t) {
         .tree = &self->tree,
         .limits = &self->limits,
         .change = {entry->index, entry->wall_ms, entry->principal},
@@ -92,7 +92,7 @@ static inline dtkv_context_t dtkv_store_context (dtkv_store_t *self, const dt_en
 static inline dtkv_view_t dtkv_store_view (const dtkv_store_t *self, uint64_t now_ms,
                                            const dtkv_permit_t *permit)
 {
-    return (dtkv_view_t){
+    return (dtkv_view_t) {
         .tree = &self->tree,
         .limits = &self->limits,
         .sessions = &self->sessions,

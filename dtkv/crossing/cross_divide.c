@@ -61,7 +61,7 @@ static bool s_try_split (cross_coordinator_t *self, cross_transaction_t *transac
 // The limit that a request which could not be divided has exceeded; or NULL.
 static const char *s_obstacle (const cross_transaction_t *transaction)
 {
-    _Static_assert(DTKV_PARTS_MAX == 255 && DTKV_ROUTES_MAX == 4096, "the texts name the limits");
+    _Static_assert (DTKV_PARTS_MAX == 255 && DTKV_ROUTES_MAX == 4096, "the texts name the limits");
     const dtkv_spread_t *spread = &transaction->spread;
     const dt_buffer_t *places = &transaction->split.places;
     if (spread->table.count > DTKV_ROUTES_MAX) {

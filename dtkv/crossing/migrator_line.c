@@ -19,7 +19,7 @@
 
 enum { HOPS_MAX = 64, NOTE_BYTES = PROTOCOL_SUBTREE_NOTE_BYTES_MAX, NAME_BYTES = 120 };
 
-_Static_assert((int) PROTOCOL_LINE_PATH_BYTES_MAX <= (int) CLUSTER_PATH_BYTES_MAX, "a path fits");
+_Static_assert ((int) PROTOCOL_LINE_PATH_BYTES_MAX <= (int) CLUSTER_PATH_BYTES_MAX, "a path fits");
 
 typedef struct {
     uint64_t token;

@@ -16,7 +16,7 @@
 #define PAUSE_MIN_NS  CLUSTER_MS (2)    // Before a request is repeated. It doubles each time,
 #define PAUSE_MAX_NS  CLUSTER_MS (250)  // up to this.
 #define NOTE_AFTER_NS CLUSTER_MS (1000) // A shorter wait is not worth an entry in the log.
-#define STALL_NS      CLUSTER_MS (1000) // For this long, the changes may come faster than they are sent.
+#define STALL_NS CLUSTER_MS (1000) // For this long, the changes may come faster than they are sent.
 #define FREEZE_MIN_NS CLUSTER_MS (100)  // A freeze is given up after this. It doubles when one has
 #define FREEZE_MAX_NS CLUSTER_MS (1600) // brought no progress, up to this.
 

@@ -48,7 +48,7 @@ struct s_round {
 // Find a group, or insert it. Inserting moves the others.
 static quota_group_t *s_group (quota_sync_t *self, uint32_t id)
 {
-    _Static_assert(offsetof (quota_group_t, route.id) == 0, "dt_sorted needs the id first");
+    _Static_assert (offsetof (quota_group_t, route.id) == 0, "dt_sorted needs the id first");
     return dt_sorted_put (&self->groups, &self->groups_count, sizeof *self->groups, id);
 }
 

@@ -47,7 +47,7 @@ typedef struct {
     unsigned uncaught;
 } s_exceptions_t;
 
-extern s_exceptions_t *cxx_exceptions (void) __asm__("__cxa_get_globals")
+extern s_exceptions_t *cxx_exceptions (void) __asm__ ("__cxa_get_globals")
     __attribute__ ((weak, visibility ("default")));
 
 // Each fiber needs its own, or one that waits in a catch block would free the exception of another.

@@ -64,7 +64,7 @@ static void s_add_hosts (node_hosts_t *self, bool spread)
     s_add_fronts (self);
 }
 
-_Static_assert(2 * RAFT_LANES_MAX + NETS_MAX + 1 <= ACTOR_HOSTS_MAX, "the largest placement fits");
+_Static_assert (2 * RAFT_LANES_MAX + NETS_MAX + 1 <= ACTOR_HOSTS_MAX, "the largest placement fits");
 
 static void s_add_apps (node_hosts_t *self)
 {

@@ -22,7 +22,7 @@ enum {
     PING_MS = 100,      // The first ping's timeout. Each ping that times out adds as much.
 };
 
-_Static_assert(DT_REPLICA_IN_FLIGHT_MAX <= RAFT_CALL_ENTRIES_MAX, "any batch fits into a call");
+_Static_assert (DT_REPLICA_IN_FLIGHT_MAX <= RAFT_CALL_ENTRIES_MAX, "any batch fits into a call");
 
 bool node_local_writes (const raft_call_t *call)
 {

@@ -16,7 +16,7 @@ enum {
     WATCH_MS = 10
 }; // How soon a call is cancelled. A port does not announce that a client has gone.
 
-_Static_assert(DT_RPC_BYTES_MAX == NET_RPC_BYTES_MAX, "the header states the port's limit");
+_Static_assert (DT_RPC_BYTES_MAX == NET_RPC_BYTES_MAX, "the header states the port's limit");
 
 typedef struct {
     dt_rpc_fn *fn; // NULL: the number has none.

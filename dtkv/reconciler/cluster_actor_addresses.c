@@ -10,8 +10,8 @@
 
 #define SAVE_RETRY_NS CLUSTER_MS (10000)
 
-_Static_assert((int) RAFT_CONFIG_NODES_MAX <= (int) PEER_BOOK_HINTS_MAX, "all members fit");
-_Static_assert((int) CLUSTER_ENDPOINT_BYTES == (int) PEER_ADDRESS_BYTES, "endpoints fit");
+_Static_assert ((int) RAFT_CONFIG_NODES_MAX <= (int) PEER_BOOK_HINTS_MAX, "all members fit");
+_Static_assert ((int) CLUSTER_ENDPOINT_BYTES == (int) PEER_ADDRESS_BYTES, "endpoints fit");
 
 peer_book_t *cluster_actor_new_book (const cluster_actor_t *self,
                                      const cluster_actor_options_t *options)

@@ -93,7 +93,7 @@ static void s_list (const cluster_actor_t *self, const cluster_node_t *node,
 
 void cluster_actor_relink (cluster_actor_t *self)
 {
-    _Static_assert((int) CLUSTER_ENDPOINT_BYTES <= PEER_ENDPOINT_BYTES_MAX + 1, "endpoints fit");
+    _Static_assert ((int) CLUSTER_ENDPOINT_BYTES <= PEER_ENDPOINT_BYTES_MAX + 1, "endpoints fit");
     self->has_held_links = self->holds_links;
     size_t count = self->copy.nodes_count;
     raft_call_node_t *list = dt_zalloc (count + 1, sizeof *list);

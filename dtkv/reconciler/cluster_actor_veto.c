@@ -152,7 +152,7 @@ static bool s_is_unsure (cluster_actor_t *self, raft_veto_act_t act)
 int cluster_actor_veto (void *argument, raft_veto_act_t act, uint32_t group_id, uint32_t node_id,
                         char why[RAFT_VETO_TEXT_BYTES])
 {
-    _Static_assert((int) RAFT_VETO_TEXT_BYTES >= CLUSTER_TEXT_BYTES, "the reason fits");
+    _Static_assert ((int) RAFT_VETO_TEXT_BYTES >= CLUSTER_TEXT_BYTES, "the reason fits");
     cluster_actor_t *self = argument;
     const bool is_unsure = s_is_unsure (self, act);
     const bool is_kept = cluster_actor_summary (self).reconciler != 0;

@@ -126,7 +126,7 @@ static const char *s_set (cluster_settings_t *settings, const char *name, const 
         return !value || settings->balances || strcmp (value, "no") == 0 ? NULL : "use yes or no";
     }
     if (strcmp (name, "moves-max") == 0) {
-        _Static_assert(CLUSTER_STEPS_MAX == 16, "the message names the limit");
+        _Static_assert (CLUSTER_STEPS_MAX == 16, "the message names the limit");
         size_t digits = value ? strspn (value, "0123456789") : 0;
         settings->moves_max = digits > 0 && digits < 9 ? (uint32_t) strtoul (value, NULL, 10) : 0;
         bool is_valid = !value || (!value[digits] && settings->moves_max >= 1 &&

@@ -30,7 +30,7 @@ typedef struct {
 static bool s_edit_settings (void *argument, cluster_catalog_t *draft)
 {
     s_setting_t *setting = argument;
-    _Static_assert(sizeof setting->reply->text >= CLUSTER_TEXT_BYTES, "the reason fits");
+    _Static_assert (sizeof setting->reply->text >= CLUSTER_TEXT_BYTES, "the reason fits");
     setting->reply->code =
         cluster_settings_apply (&draft->settings, setting->body, setting->reply->text);
     return setting->reply->code == 0;

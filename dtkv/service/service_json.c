@@ -160,9 +160,9 @@ bool service_json_path (const json_t *object, const char *name, dt_buffer_t *pat
 
 static bool s_ends_word (char byte)
 {
-    static const bool ends[256] = {
-        [0] = true,   [' '] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true, [':'] = true,
-        [']'] = true, ['}'] = true, ['{'] = true,  ['['] = true,  [','] = true,  ['"'] = true};
+    static const bool ends[256] = {[0] = true,    [' '] = true, ['\t'] = true, ['\r'] = true,
+                                   ['\n'] = true, [':'] = true, [']'] = true,  ['}'] = true,
+                                   ['{'] = true,  ['['] = true, [','] = true,  ['"'] = true};
     return ends[(uint8_t) byte];
 }
 

@@ -10,7 +10,7 @@
 #include "raft/group/raft_group_internal.h"
 #include "transport/peer/peer_book.h"
 
-_Static_assert((int) PEER_ADDRESS_BYTES == RAFT_ENDPOINT_BYTES_MAX + 1, "one endpoint");
+_Static_assert ((int) PEER_ADDRESS_BYTES == RAFT_ENDPOINT_BYTES_MAX + 1, "one endpoint");
 
 void raft_group_on_moved (raft_group_t *self, const peer_nodes_t *moved)
 {

@@ -35,7 +35,7 @@ __attribute__ ((noinline)) void machine_place_stir_stack (unsigned replica)
 {
     uint8_t below[STACK_BYTES];
     memset (below, (int) (0x51 + replica), sizeof below);
-    __asm__ volatile("" : : "r"(below) : "memory"); // or it would not be done
+    __asm__ volatile ("" : : "r"(below) : "memory"); // or it would not be done
 }
 
 static pid_t s_own_id (const char *name, pid_t real)

@@ -8,9 +8,7 @@
 #include "raft/machine/dt_machine_disk.h"
 
 #define RAFT_MACHINE_NEED(name, is_needed)                                                         \
-    {                                                                                              \
-        "it has no function `" #name "`", (is_needed) && !ops->name                                \
-    }
+    {"it has no function `" #name "`", (is_needed) && !ops->name}
 
 // What is wrong, as a static text; or NULL.
 static inline const char *raft_machine_lack (const dt_machine_t *machine,

@@ -23,7 +23,7 @@
 #include "storage/storage_bytes.h"
 #include "transport/protocol/protocol_operation.h"
 
-#define JOB_NS      (5 * FILES_SECOND_NS) // A node that still waits has repeated its request by then.
+#define JOB_NS (5 * FILES_SECOND_NS) // A node that still waits has repeated its request by then.
 #define CROSSING_NS (FILES_SECOND_NS / 2) // A request is repeated after a second at the earliest.
 
 enum {

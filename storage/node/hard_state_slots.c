@@ -32,10 +32,10 @@ typedef struct {
     uint64_t zeros[3];
 } disk_copy_t;
 
-_Static_assert(sizeof (disk_copy_t) == COPY_BYTES, "no padding");
-_Static_assert(offsetof (disk_copy_t, crc) == 12, "crc");
-_Static_assert(offsetof (disk_copy_t, vote) == 56, "vote");
-_Static_assert(offsetof (disk_copy_t, repair_until) == 64, "repair_until");
+_Static_assert (sizeof (disk_copy_t) == COPY_BYTES, "no padding");
+_Static_assert (offsetof (disk_copy_t, crc) == 12, "crc");
+_Static_assert (offsetof (disk_copy_t, vote) == 56, "vote");
+_Static_assert (offsetof (disk_copy_t, repair_until) == 64, "repair_until");
 
 uint32_t hard_state_slot_of (uint64_t generation)
 {

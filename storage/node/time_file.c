@@ -22,8 +22,8 @@ enum {
     TABLE_BYTES_MAX = 64 * 1024 * 1024,
 };
 
-_Static_assert(LIST_AT + HEAD_BYTES + TIME_FILE_PAGE_RECORDS * RECORD_BYTES <= PAGE_BYTES,
-               "the records fit into a page");
+_Static_assert (LIST_AT + HEAD_BYTES + TIME_FILE_PAGE_RECORDS * RECORD_BYTES <= PAGE_BYTES,
+                "the records fit into a page");
 
 static const char s_page_magic[8] = "DTTIMES";
 

@@ -18,7 +18,7 @@ typedef struct {
     uint64_t received, written, durable; // The number of the last message in each stage.
 } floor_log_t;
 
-static _Alignas(4096) char s_content[FILE_BYTES];
+static _Alignas (4096) char s_content[FILE_BYTES];
 
 static void s_open_log (floor_log_t *self, const char *file)
 {

@@ -384,7 +384,7 @@ static int s_run_late (void *unused)
 // shell waits. This one takes its time.
 static int s_slow_shell (void *unused)
 {
-    static _Alignas(16) char stack[1 << 16];
+    static _Alignas (16) char stack[1 << 16];
     int status = 0;
     signal (SIGINT, s_forget);
     pid_t child =

@@ -12,15 +12,15 @@
 
 // The names are the linker's.
 int polled_open (dt_client_t **client_p, const dt_client_options_t *options, char *error,
-                 size_t error_bytes) __asm__("__wrap_dt_client_open");
+                 size_t error_bytes) __asm__ ("__wrap_dt_client_open");
 int polled_open_with_key (dt_client_t **client_p, const dt_client_options_t *options,
                           dt_bytes_t text, char *error,
-                          size_t error_bytes) __asm__("__wrap_dt_client_open_with_key");
+                          size_t error_bytes) __asm__ ("__wrap_dt_client_open_with_key");
 int polled_open_with_file (dt_client_t **client_p, const dt_client_options_t *options,
                            const char *file, char *error,
-                           size_t error_bytes) __asm__("__wrap_dt_client_open_with_key_file");
-void polled_close (dt_client_t **client_p) __asm__("__wrap_dt_client_close");
-void polled_really_close (dt_client_t **client_p) __asm__("__real_dt_client_close");
+                           size_t error_bytes) __asm__ ("__wrap_dt_client_open_with_key_file");
+void polled_close (dt_client_t **client_p) __asm__ ("__wrap_dt_client_close");
+void polled_really_close (dt_client_t **client_p) __asm__ ("__real_dt_client_close");
 
 typedef struct s_loop {
     struct s_loop *next;

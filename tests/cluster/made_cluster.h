@@ -47,7 +47,7 @@ void made_unobserved (cluster_catalog_t *catalog);
 static inline void made_plan (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
                               cluster_steps_t *steps)
 {
-    cluster_planner_plan_within (catalog, goal, &(cluster_planner_bounds_t){0}, steps);
+    cluster_planner_plan_within (catalog, goal, &(cluster_planner_bounds_t) {0}, steps);
 }
 
 // Steps in short: "7:1>4" moves a replica of group 7 from node 1 to node 4, "7:0>4" adds one, "7:1>0"

@@ -27,7 +27,8 @@ typedef struct {
     const char *answer; // to what goes beyond; NULL: nil
 } s_row_t;
 
-#define LIMIT(member) #member, offsetof(dtkv_limits_t, member), sizeof((dtkv_limits_t *) 0)->member
+#define LIMIT(member)                                                                              \
+    #member, offsetof (dtkv_limits_t, member), sizeof ((dtkv_limits_t *) 0)->member
 
 #define FIVE(text)         text text text text text
 #define HUNDRED_CONDITIONS FIVE (FIVE ("[1 'a'] [1 'a'] [1 'a'] [1 'a']"))

@@ -370,10 +370,7 @@ static const struct {
     int code;
     const char *body;
 } s_refusals[] = {
-#define REFUSAL(operation, code, body)                                                             \
-    {                                                                                              \
-        PROTOCOL_##operation, DTKV_##code, body                                                    \
-    }
+#define REFUSAL(operation, code, body) {PROTOCOL_##operation, DTKV_##code, body}
     REFUSAL (TIMER_SET, INVALID_KEY, "['t' 'a.b' [['v']] 1]"),
     REFUSAL (TIMER_SET, INVALID_KEY, "['t' '' [['v']] 1]"),
     REFUSAL (TIMER_SET, INVALID_KEY, "['t' '@9' [['v']] 1]"),

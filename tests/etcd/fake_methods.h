@@ -12,8 +12,8 @@
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
 
 #define ETCD_REQUEST_LIMITS_DEFAULT                                                                \
-    ((etcd_request_limits_t){ETCD_REQUEST_BYTES_DEFAULT, ETCD_REQUEST_BYTES_DEFAULT,               \
-                             ETCD_REQUEST_BYTES_DEFAULT, ETCD_TXN_OPERATIONS_DEFAULT})
+    ((etcd_request_limits_t) {ETCD_REQUEST_BYTES_DEFAULT, ETCD_REQUEST_BYTES_DEFAULT,              \
+                              ETCD_REQUEST_BYTES_DEFAULT, ETCD_TXN_OPERATIONS_DEFAULT})
 
 extern const etcd_method_t *const fake_tables[];
 

@@ -329,9 +329,7 @@ static void s_talk (s_client_t *self)
 }
 
 #define PAIR(name, value)                                                                          \
-    {                                                                                              \
-        (uint8_t *) (name), (uint8_t *) (value), strlen (name), strlen (value), 0                  \
-    }
+    {(uint8_t *) (name), (uint8_t *) (value), strlen (name), strlen (value), 0}
 
 // Begin a call. Its request is sent at once, in frames of the library's choice.
 static int32_t s_begin (s_client_t *self, const char *path, const char *limit, const void *body,

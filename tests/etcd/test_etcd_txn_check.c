@@ -111,8 +111,8 @@ static int s_check (const char *text)
 
 START_TEST (a_key_is_written_once)
 {
-    static const char
-        *const good[] =
+    static const char *const
+        good[] =
             {
                 "",           "pa pb",   "pa|pa",   "pa db",    "da da",
                 "da-c pc",    "db-d pa", "(pa|pa)", "(pa)(pb)", "(pa|pb)(pc|pd)",

@@ -101,7 +101,7 @@ static __attribute__ ((noinline)) void s_fill_array (void)
 {
     char array[STACK_BYTES];
     memset (array, 1, sizeof array);
-    __asm__ volatile("" : : "r"(array) : "memory");
+    __asm__ volatile ("" : : "r"(array) : "memory");
 }
 
 static void s_wait_after_overflow (void *unused)
@@ -116,7 +116,7 @@ static void s_wait_beyond_canary (void *unused)
 {
     (void) unused;
     char array[STACK_BYTES + 2048];
-    __asm__ volatile("" : : "r"(array) : "memory");
+    __asm__ volatile ("" : : "r"(array) : "memory");
     (void) dt_fiber_sleep (0);
     _exit (0);
 }

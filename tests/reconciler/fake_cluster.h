@@ -10,7 +10,7 @@
 #include "dtkv/reconciler/reconciler_plans.h"
 #include "transport/protocol/protocol_subtree.h"
 
-#define FAKE_SECONDS(seconds) ((int64_t) ((seconds) *1e9))
+#define FAKE_SECONDS(seconds) ((int64_t) ((seconds) * 1e9))
 
 enum { FAKE_NODES = 8, FAKE_GROUPS = 10, FAKE_CATALOG = 0 }; // Ids are below these numbers.
 

@@ -24,7 +24,7 @@ enum { NOT_FOUND = 2, MALFORMED = 64, BAD_CHANGE = 84 };
 
 static inline cluster_goal_t s_admission (uint32_t node)
 {
-    return (cluster_goal_t){.kind = CLUSTER_PLAN_ADD, .flags = CLUSTER_PLAN_EMPTY, .node = node};
+    return (cluster_goal_t) {.kind = CLUSTER_PLAN_ADD, .flags = CLUSTER_PLAN_EMPTY, .node = node};
 }
 
 #endif // PLAN_SCRIPT_H

@@ -22,10 +22,7 @@
 
 enum { READ_BYTES = 1024 * 1024, HISTORY_BYTES = 16 * 1024 * 1024 };
 
-#define FLAG(name)                                                                                 \
-    {                                                                                              \
-#name, offsetof(dtkv_agreed_t, name)                                                       \
-    }
+#define FLAG(name) {#name, offsetof (dtkv_agreed_t, name)}
 
 static const struct {
     const char *name;

@@ -229,4 +229,4 @@ const sim_phrase_t sim_phrases[] = {
 
 // clang-format on
 
-_Static_assert(sizeof sim_rules / sizeof *sim_rules <= SIM_RULES_MAX, "raise SIM_RULES_MAX");
+_Static_assert (sizeof sim_rules / sizeof *sim_rules <= SIM_RULES_MAX, "raise SIM_RULES_MAX");

@@ -106,8 +106,8 @@ dt_buffer_t *sim_queues_begin (sim_queues_user_t *self, uint32_t operation,
 // Write an array of a path, unless that is NULL, and numbers.
 void sim_queues_write (dt_buffer_t *body, const char *path, const uint64_t *numbers, size_t count);
 #define SIM_QUEUES_WRITE(body, path, ...)                                                          \
-    sim_queues_write (body, path, (uint64_t[]){__VA_ARGS__},                                       \
-                      sizeof ((uint64_t[]){__VA_ARGS__}) / sizeof (uint64_t))
+    sim_queues_write (body, path, (uint64_t[]) {__VA_ARGS__},                                      \
+                      sizeof ((uint64_t[]) {__VA_ARGS__}) / sizeof (uint64_t))
 
 // Whether the reply has code 0. Fails the run unless it has that code or `refusal`.
 bool sim_queues_succeeded (sim_queues_user_t *self, const protocol_reply_t *reply,

@@ -12,7 +12,7 @@
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_revival.h"
 
-#define CODE(error) ((uint32_t) - (error))
+#define CODE(error) ((uint32_t) -(error))
 #define LEAP        UINT64_C (1000000000000)
 
 static few_nodes_t s_world;

@@ -7,10 +7,7 @@
 #include "transport/protocol/protocol_explain.h"
 #include "transport/protocol/protocol_operation.h"
 
-#define HEX(text)                                                                                  \
-    {                                                                                              \
-        (const uint8_t *) (text), sizeof (text) - 1                                                \
-    }
+#define HEX(text) {(const uint8_t *) (text), sizeof (text) - 1}
 
 // A transaction whose only operation is another one, of so many bytes.
 #define NEST(bytes) "\x92\x90\x91\x92\x59\xc4" bytes

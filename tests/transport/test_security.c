@@ -91,10 +91,7 @@ END_TEST
 
 // --- requests ------------------------------------------------------------------------------------
 
-#define FRAME(text)                                                                                \
-    {                                                                                              \
-        (const uint8_t *) (text), sizeof (text) - 1                                                \
-    }
+#define FRAME(text) {(const uint8_t *) (text), sizeof (text) - 1}
 
 static const char s_some_key[] = "0123456789abcdef0123456789abcdef";
 

@@ -29,9 +29,7 @@ typedef struct {
 } s_dialog_t;
 
 #define DIALOG(name, data, said, answer)                                                           \
-    {                                                                                              \
-        name, data, sizeof (data) - 1, said, answer, sizeof (answer) - 1                           \
-    }
+    {name, data, sizeof (data) - 1, said, answer, sizeof (answer) - 1}
 
 static const s_dialog_t s_dialogs[] = {
     DIALOG ("DEALER of 3.0", SIGNATURE NULL_3_0 READY "\0\3one\0\0\2\0\0\0\0\0\0\0\3two",

@@ -180,8 +180,8 @@ END_TEST
 
 START_TEST (oversized_handshakes_are_closed)
 {
-    static const uint8_t command[PENDING_HANDSHAKE_BYTES_MAX] = {6, [6] =
-                                                                        1}; // It announces 64 KiB.
+    static const uint8_t command[PENDING_HANDSHAKE_BYTES_MAX] = {6,
+                                                                 [6] = 1}; // It announces 64 KiB.
     s_pair_t plain = s_greet ("NULL", true), encrypted = s_greet ("CURVE", false);
     s_send (plain.client, command, 9);
     s_expect_end (plain.client);

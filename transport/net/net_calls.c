@@ -9,7 +9,7 @@
 #include "transport/protocol/protocol_catalog.h"
 #include "transport/security/zap_rules.h"
 
-_Static_assert(NETS_MAX *TRANSPORT_DOORS_MAX <= NET_DOOR_OF_CALLS, "no port has this door");
+_Static_assert (NETS_MAX *TRANSPORT_DOORS_MAX <= NET_DOOR_OF_CALLS, "no port has this door");
 
 static const net_client_t s_caller = {.route = {.door = NET_DOOR_OF_CALLS},
                                       .who = ZAP_ADMINISTRATOR};

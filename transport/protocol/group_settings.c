@@ -10,7 +10,7 @@ const group_setting_row_t group_settings_table[GROUP_SETTINGS] = {
 #undef ROW
 };
 
-_Static_assert(GROUP_SETTINGS <= 32, "a bit for each");
+_Static_assert (GROUP_SETTINGS <= 32, "a bit for each");
 
 group_settings_t group_settings_one (group_setting_t setting, uint64_t value)
 {

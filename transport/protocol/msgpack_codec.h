@@ -29,18 +29,18 @@ typedef struct {
 
 static inline msgpack_codec_t msgpack_writing (dt_buffer_t *out)
 {
-    return (msgpack_codec_t){.out = out};
+    return (msgpack_codec_t) {.out = out};
 }
 
 static inline msgpack_codec_t msgpack_reading (msgpack_cursor_t *cursor, const void *data,
                                                size_t bytes)
 {
     msgpack_cursor_init (cursor, data, bytes);
-    return (msgpack_codec_t){.in = cursor};
+    return (msgpack_codec_t) {.in = cursor};
 }
 
 // The same, with a cursor that lasts until the end of the enclosing block.
-#define MSGPACK_READING(data, bytes) msgpack_reading (&(msgpack_cursor_t){0}, data, bytes)
+#define MSGPACK_READING(data, bytes) msgpack_reading (&(msgpack_cursor_t) {0}, data, bytes)
 
 // Refuse what is being read unless it is valid.
 static inline void msgpack_codec_require (msgpack_codec_t codec, bool is_valid)

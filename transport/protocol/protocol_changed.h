@@ -63,7 +63,7 @@ static inline protocol_changed_t protocol_changed_read (msgpack_cursor_t *cursor
             msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX - 3);
         }
     }
-    return (protocol_changed_t){numbers[0], numbers[1], numbers[2], !cursor->rc};
+    return (protocol_changed_t) {numbers[0], numbers[1], numbers[2], !cursor->rc};
 }
 
 #endif // PROTOCOL_CHANGED_H

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-_Static_assert(PROTOCOL_POOLS <= 64, "a protocol_charge_t has one bit for each pool");
+_Static_assert (PROTOCOL_POOLS <= 64, "a protocol_charge_t has one bit for each pool");
 
 const protocol_ledger_row_t protocol_ledger[PROTOCOL_POOLS] = {
 #define ROW(NAME, name, owner, place, unit, quarters, ...)                                         \

@@ -5,15 +5,16 @@
 
 // Columns that must agree. The compiler checks them, so that no new operation escapes the audit.
 #define CHECK(NAME, number, name, kind, right, entry, level, paths, inside, audit, space, ...)     \
-    _Static_assert((PROTOCOL_AUDIT_##audit != PROTOCOL_AUDIT_NO) ==                                \
-                       (PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                             \
-                        PROTOCOL_RIGHT_##right >= PROTOCOL_RIGHT_OPERATE),                         \
-                   #name ": writes and administrative operations must be audited, and no others"); \
-    _Static_assert(PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                                  \
-                       (PROTOCOL_SPACE_##space == PROTOCOL_SPACE_NONE &&                           \
-                        !(PROTOCOL_INSIDE_##inside & PROTOCOL_INSIDE_GUARDED)),                    \
-                   #name                                                                           \
-                   ": only a write operation may require free space or be guarded by a lock");
+    _Static_assert ((PROTOCOL_AUDIT_##audit != PROTOCOL_AUDIT_NO) ==                               \
+                        (PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                            \
+                         PROTOCOL_RIGHT_##right >= PROTOCOL_RIGHT_OPERATE),                        \
+                    #name                                                                          \
+                    ": writes and administrative operations must be audited, and no others");      \
+    _Static_assert (PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                                 \
+                        (PROTOCOL_SPACE_##space == PROTOCOL_SPACE_NONE &&                          \
+                         !(PROTOCOL_INSIDE_##inside & PROTOCOL_INSIDE_GUARDED)),                   \
+                    #name                                                                          \
+                    ": only a write operation may require free space or be guarded by a lock");
 PROTOCOL_OPERATION_TABLE (CHECK)
 #undef CHECK
 

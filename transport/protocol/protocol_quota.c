@@ -139,8 +139,8 @@ bool protocol_quota_read (const uint8_t *value, size_t bytes, protocol_quota_t *
 
 static bool s_is_near (uint64_t used, uint64_t most, uint32_t percent)
 {
-    return most != PROTOCOL_QUOTA_NONE && (__extension__(unsigned __int128) used) * 100 >=
-                                              (__extension__(unsigned __int128) most) * percent;
+    return most != PROTOCOL_QUOTA_NONE && (__extension__ (unsigned __int128) used) * 100 >=
+                                              (__extension__ (unsigned __int128) most) * percent;
 }
 
 bool protocol_quota_is_near (const protocol_quota_t *self, uint64_t keys, uint64_t bytes,

@@ -59,8 +59,8 @@ static inline protocol_period_t protocol_stamp_period (uint64_t stamp, uint64_t 
 {
     const uint64_t stamp_ms = protocol_stamp_ms (stamp);
     const bool is_ahead = stamp_ms > wall_ms + PROTOCOL_SKEW_MS;
-    return (protocol_period_t){wall_ms < stamp_ms ? wall_ms : stamp_ms,
-                               is_ahead ? PROTOCOL_NEVER_MS : stamp_ms};
+    return (protocol_period_t) {wall_ms < stamp_ms ? wall_ms : stamp_ms,
+                                is_ahead ? PROTOCOL_NEVER_MS : stamp_ms};
 }
 
 // The last element of versions_list and versions_log, and the one after `after` in versions_diff.

@@ -30,8 +30,8 @@ static const char *const s_names[] = {
 };
 
 enum { S_MEMBERS_COUNT = sizeof s_names / sizeof *s_names };
-_Static_assert(S_MEMBERS_COUNT == PROTOCOL_TYPE_MARK + PROTOCOL_MARKS_COUNT, "a mark has a row");
-_Static_assert(PROTOCOL_MARKS_COUNT <= 8, "marks are kept in a uint8_t");
+_Static_assert (S_MEMBERS_COUNT == PROTOCOL_TYPE_MARK + PROTOCOL_MARKS_COUNT, "a mark has a row");
+_Static_assert (PROTOCOL_MARKS_COUNT <= 8, "marks are kept in a uint8_t");
 
 const char *protocol_type_name (protocol_type_t type)
 {
@@ -147,7 +147,7 @@ bool protocol_type_accepts (protocol_type_t type, const void *value, size_t byte
     s_input_t in = {value, bytes};
     bool begins = type == PROTOCOL_TYPE_NUMBER    ? s_number (&in)
                   : type == PROTOCOL_TYPE_BOOLEAN ? s_word (&in, "true") || s_word (&in, "false")
-                  : type == PROTOCOL_TYPE_NULL    ? s_word (&in, "null")
+                  : type == PROTOCOL_TYPE_NULL ? s_word (&in, "null")
                                                : type == PROTOCOL_TYPE_DATETIME && s_datetime (&in);
     return type == PROTOCOL_TYPE_TEXT || (begins && in.left == 0);
 }

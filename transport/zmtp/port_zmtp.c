@@ -460,9 +460,9 @@ static void s_hand_out (s_port_t *self, const s_client_t *client, const zmtp_ite
     message->route.envelope_bytes = 0;
     memcpy (message->route.data, &client->key, sizeof client->key);
     if (item->envelope_bytes > 0) {
-        _Static_assert(sizeof client->key + PROTOCOL_ENVELOPE_BYTES_MAX <=
-                           TRANSPORT_ROUTE_BYTES_MAX,
-                       "every envelope fits");
+        _Static_assert (sizeof client->key + PROTOCOL_ENVELOPE_BYTES_MAX <=
+                            TRANSPORT_ROUTE_BYTES_MAX,
+                        "every envelope fits");
         (void) transport_route_add_envelope (&message->route, client->stream.zmtp.envelope.data,
                                              item->envelope_bytes);
     }

@@ -128,7 +128,7 @@ static const char *s_check_folder (const dtctl_cache_t *self)
 {
     struct stat status;
     return stat (self->folder, &status) != 0 ? strerror (errno)
-           : s_is_own (&status, 022)         ? NULL
+           : s_is_own (&status, 022) ? NULL
                                      : "its directory must belong to this user, and others must "
                                        "not be able to write there";
 }

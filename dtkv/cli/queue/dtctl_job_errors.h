@@ -13,10 +13,7 @@ typedef struct {
     size_t bytes; // Of `tail`.
 } dtctl_job_errors_t;
 
-#define DTCTL_JOB_ERRORS_NONE                                                                      \
-    {                                                                                              \
-        .ends = { -1, -1 }                                                                         \
-    }
+#define DTCTL_JOB_ERRORS_NONE {.ends = {-1, -1}}
 
 // Returns 0 or an errno.
 int dtctl_job_errors_open (dtctl_job_errors_t *self);

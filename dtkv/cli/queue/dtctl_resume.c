@@ -109,7 +109,7 @@ static int s_find_end (dtctl_resume_t *self, dtctl_t *dtctl, dt_bytes_t partitio
 int dtctl_resume_open (dtctl_resume_t **self_p, dtctl_t *dtctl, const dtctl_partitions_t *topics,
                        dt_bytes_t name)
 {
-    dtctl_resume_t *self = *self_p = aligned_alloc (_Alignof(dtctl_resume_t), sizeof *self);
+    dtctl_resume_t *self = *self_p = aligned_alloc (_Alignof (dtctl_resume_t), sizeof *self);
     const int sodium = sodium_init ();
     dt_assert (self);
     dt_assert (sodium >= 0);

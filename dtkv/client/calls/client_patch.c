@@ -8,9 +8,9 @@
 #include "dtkv/client/wire/client_cursor.h"
 #include "transport/protocol/protocol_patch.h"
 
-_Static_assert((int) DT_PATCH_ITEMS_MAX == (int) PROTOCOL_PATCH_ITEMS_MAX, "one limit");
-_Static_assert((int) DT_PATCH_MESSAGE_BYTES_MAX == (int) PROTOCOL_PATCH_MESSAGE_BYTES_MAX,
-               "one limit");
+_Static_assert ((int) DT_PATCH_ITEMS_MAX == (int) PROTOCOL_PATCH_ITEMS_MAX, "one limit");
+_Static_assert ((int) DT_PATCH_MESSAGE_BYTES_MAX == (int) PROTOCOL_PATCH_MESSAGE_BYTES_MAX,
+                "one limit");
 
 // The exact size matters: with client_room, a patch of short items could use only a part of the frame.
 static size_t s_encoded_bytes (dt_bytes_t bytes)

@@ -9,8 +9,8 @@
 #include "dtkv/client/wire/client_topic_body.h"
 #include "transport/protocol/protocol_topic.h"
 
-_Static_assert(DT_CHECKPOINT_BYTES_MAX == PROTOCOL_CHECKPOINT_BYTES_MAX,
-               "the public header repeats the limit");
+_Static_assert (DT_CHECKPOINT_BYTES_MAX == PROTOCOL_CHECKPOINT_BYTES_MAX,
+                "the public header repeats the limit");
 
 int dt_client_producer_open_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t name,
                                    const dt_call_options_t *options, dt_callback_t *callback,

@@ -20,22 +20,22 @@ typedef struct {
 
 static inline client_element_t client_as_number (uint64_t number)
 {
-    return (client_element_t){.kind = CLIENT_AS_NUMBER, .number = number};
+    return (client_element_t) {.kind = CLIENT_AS_NUMBER, .number = number};
 }
 
 static inline client_element_t client_as_bytes (dt_bytes_t bytes)
 {
-    return (client_element_t){.kind = CLIENT_AS_BYTES, .bytes = bytes};
+    return (client_element_t) {.kind = CLIENT_AS_BYTES, .bytes = bytes};
 }
 
 static inline client_element_t client_as_path (dt_bytes_t path)
 {
-    return (client_element_t){.kind = CLIENT_AS_PATH, .bytes = path};
+    return (client_element_t) {.kind = CLIENT_AS_PATH, .bytes = path};
 }
 
 static inline client_element_t client_nil_if (bool is_nil, client_element_t otherwise)
 {
-    return is_nil ? (client_element_t){.kind = CLIENT_AS_NIL} : otherwise;
+    return is_nil ? (client_element_t) {.kind = CLIENT_AS_NIL} : otherwise;
 }
 
 // Send the first `count` elements of `body`, as any dt_client_..._async does. DT_INVALID: an element

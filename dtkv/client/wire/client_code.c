@@ -47,7 +47,7 @@ const char *dt_code_hint (int code)
 void client_result_set_reason (dt_result_t *result, int reason)
 {
 #define S_REPLY_END(NAME, number, ...)                                                             \
-    [(number) &0xff] = {0xc0, 0x81, PROTOCOL_EXTRA_REASON, 0xcd, (number) >> 8, (number) &0xff},
+    [(number) & 0xff] = {0xc0, 0x81, PROTOCOL_EXTRA_REASON, 0xcd, (number) >> 8, (number) & 0xff},
     static const uint8_t ends[][6] = {DT_REASON_TABLE (S_REPLY_END)}; // nil, {reason: number}
     const bool is_known = protocol_code (reason)->refines != 0;
     result->body = is_known ? dt_bytes (ends[reason & 0xff], 1) : dt_bytes (NULL, 0);

@@ -45,7 +45,7 @@ static inline dt_bytes_t client_cursor_value (msgpack_cursor_t *cursor)
 static inline dt_iterator_t client_cursor_items (msgpack_cursor_t *cursor)
 {
     const uint32_t count = msgpack_cursor_array (cursor);
-    return (dt_iterator_t){.place = cursor->place, .end = cursor->end, .left = count};
+    return (dt_iterator_t) {.place = cursor->place, .end = cursor->end, .left = count};
 }
 
 static inline bool client_cursor_resume (const dt_iterator_t *iterator, msgpack_cursor_t *cursor)

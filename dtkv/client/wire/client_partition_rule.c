@@ -10,7 +10,8 @@
 #include "dtkv/client/wire/client_topic_body.h"
 #include "transport/protocol/protocol_topic.h"
 
-_Static_assert(DT_PARTITIONS_MAX == PROTOCOL_PARTITIONS_MAX, "the public header repeats the limit");
+_Static_assert (DT_PARTITIONS_MAX == PROTOCOL_PARTITIONS_MAX,
+                "the public header repeats the limit");
 
 static uint32_t s_little_endian (const uint8_t *data, size_t bytes)
 {

@@ -4,7 +4,7 @@
 #include "transport/protocol/protocol_queue.h"
 #include "transport/protocol/protocol_topic.h"
 
-_Static_assert(DT_HEADERS_MAX == PROTOCOL_HEADERS_MAX, "the public header repeats the limit");
+_Static_assert (DT_HEADERS_MAX == PROTOCOL_HEADERS_MAX, "the public header repeats the limit");
 
 static bool s_is_value (dt_bytes_t value, bool is_nil)
 {

@@ -3,8 +3,9 @@
 #include "dtkv/client/wire/client_cursor.h"
 #include "transport/protocol/protocol_queue.h"
 
-_Static_assert(DT_TAKE_MAX == PROTOCOL_TAKE_MAX && DT_REASON_BYTES_MAX == PROTOCOL_REASON_BYTES_MAX,
-               "the public header repeats the limits");
+_Static_assert (DT_TAKE_MAX == PROTOCOL_TAKE_MAX &&
+                    DT_REASON_BYTES_MAX == PROTOCOL_REASON_BYTES_MAX,
+                "the public header repeats the limits");
 
 static uint8_t *s_put_reason (uint8_t *place, dt_bytes_t reason)
 {

@@ -113,7 +113,7 @@ struct console_call {
 };
 
 // A list of names that ends with NULL. CONSOLE_NAMES (NULL) is empty.
-#define CONSOLE_NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define CONSOLE_NAMES(...) ((const char *const[]) {__VA_ARGS__, NULL})
 
 // Free what the call owns for its handler, which has returned.
 void console_call_release (console_call_t *self);
@@ -140,9 +140,9 @@ static inline dt_bytes_t console_call_path (const console_call_t *self)
 
 static inline console_asker_t console_call_asker (const console_call_t *self)
 {
-    return (console_asker_t){.clients = self->clients,
-                             .authorization = http_request_header (self->request, "Authorization"),
-                             .client = self->client};
+    return (console_asker_t) {.clients = self->clients,
+                              .authorization = http_request_header (self->request, "Authorization"),
+                              .client = self->client};
 }
 
 // The options of a read with these flags, which is stale if the request asks for that.

@@ -56,9 +56,9 @@ static int s_append (const char *text, size_t bytes, void *buffer)
 void console_json_append_text (dt_buffer_t *out, const char *text, size_t bytes)
 {
     enum { BLOCK_BYTES = 1024 };
-    static const char names[UINT8_MAX + 1] = {
-        ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
-        ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
+    static const char names[UINT8_MAX + 1] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n',
+                                              ['\f'] = 'f', ['\r'] = 'r', ['"'] = '"',
+                                              ['\\'] = '\\'};
     dt_buffer_append (out, "\"", 1);
     for (size_t at = 0; at < bytes;) {
         const size_t end = bytes - at < BLOCK_BYTES ? bytes : at + BLOCK_BYTES;

@@ -85,6 +85,6 @@ typedef struct {
     bool (*step) (dtkv_stepping_t *stepping, int *code);
 } dtkv_hooks_t;
 
-#define DTKV_NO_HOOKS (&(const dtkv_hooks_t){0})
+#define DTKV_NO_HOOKS (&(const dtkv_hooks_t) {0})
 
 #endif // DTKV_HOOKS_H

@@ -69,7 +69,7 @@ static void s_describe_object (dt_buffer_t *out, msgpack_cursor_t *cursor, size_
 
 // The settings that the request gives, by name.
 static void s_describe_settings (dt_buffer_t *out, msgpack_cursor_t *cursor,
-                                 const char *(*name) (uint32_t))
+                                 const char *(*name) (uint32_t) )
 {
     for (uint32_t i = 0, count = msgpack_cursor_array (cursor); i < count && name (i); i++) {
         if (!msgpack_cursor_take_nil (cursor)) {

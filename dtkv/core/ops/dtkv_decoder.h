@@ -62,7 +62,7 @@ static inline bool dtkv_decoder_bytes (dtkv_decoder_t *self, int code, msgpack_s
         *slice = msgpack_cursor_bytes (cursor);
         return true;
     }
-    *slice = (msgpack_slice_t){0};
+    *slice = (msgpack_slice_t) {0};
     msgpack_cursor_skip (cursor, DTKV_INNER_DEPTH);
     dtkv_decoder_refuse (self, code);
     return false;

@@ -119,12 +119,19 @@ enum { TICKET_NUMBERS_COUNT = 13 };
 
 // The fields of a ticket, in the order of its encoding. The request's `marked` follow, if it has any.
 #define TICKET_NUMBERS(ticket)                                                                     \
-    {                                                                                              \
-        &(ticket)->way, &(ticket)->from.index, &(ticket)->to.index, &(ticket)->from.time_ms,       \
-            &(ticket)->to.time_ms, &(ticket)->link, &(ticket)->base, &(ticket)->from.kind,         \
-            &(ticket)->to.kind, &(ticket)->from.anchor.group, &(ticket)->from.anchor.index,        \
-            &(ticket)->to.anchor.group, &(ticket)->to.anchor.index                                 \
-    }
+    {&(ticket)->way,                                                                               \
+     &(ticket)->from.index,                                                                        \
+     &(ticket)->to.index,                                                                          \
+     &(ticket)->from.time_ms,                                                                      \
+     &(ticket)->to.time_ms,                                                                        \
+     &(ticket)->link,                                                                              \
+     &(ticket)->base,                                                                              \
+     &(ticket)->from.kind,                                                                         \
+     &(ticket)->to.kind,                                                                           \
+     &(ticket)->from.anchor.group,                                                                 \
+     &(ticket)->from.anchor.index,                                                                 \
+     &(ticket)->to.anchor.group,                                                                   \
+     &(ticket)->to.anchor.index}
 
 void dtkv_diff_part_read_marks (msgpack_slice_t ticket, uint64_t marked[2])
 {
@@ -159,7 +166,7 @@ static int s_read_ticket (s_search_t *self)
     }
     msgpack_cursor_t cursor = dtkv_cursor_of (scan->ticket.data, scan->ticket.bytes);
     uint64_t *const numbers[] = TICKET_NUMBERS (ticket);
-    _Static_assert(sizeof numbers / sizeof *numbers == TICKET_NUMBERS_COUNT, "the marks follow");
+    _Static_assert (sizeof numbers / sizeof *numbers == TICKET_NUMBERS_COUNT, "the marks follow");
     for (size_t i = 0; i < TICKET_NUMBERS_COUNT; i++) {
         *numbers[i] = msgpack_cursor_uint (&cursor);
     }

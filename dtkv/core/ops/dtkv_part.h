@@ -45,7 +45,7 @@ static inline bool dtkv_part_is_promised (const dtkv_part_t *self)
 
 static inline dtkv_growth_t dtkv_part_margin (const dtkv_part_t *self)
 {
-    return self ? self->margin : (dtkv_growth_t){0};
+    return self ? self->margin : (dtkv_growth_t) {0};
 }
 
 #endif // DTKV_PART_H

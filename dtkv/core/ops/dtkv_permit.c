@@ -14,7 +14,7 @@
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/protocol_quota.h"
 
-_Static_assert((int) DTKV_DENIED == -(int) DT_ERR_DENIED, "one number");
+_Static_assert ((int) DTKV_DENIED == -(int) DT_ERR_DENIED, "one number");
 
 enum {
     CHANGES = PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK | PROTOCOL_RIGHT_ADMIN,

@@ -26,7 +26,7 @@ static const char *s_read_line (protocol_own_limits_t *limits, const uint8_t *li
     if (limits->values[pool] != 0) {
         return "this limit is already set in an earlier line";
     }
-    _Static_assert(PROTOCOL_POOL_WORK_MS == PROTOCOL_POOLS_LIMITED - 1, "it is written last");
+    _Static_assert (PROTOCOL_POOL_WORK_MS == PROTOCOL_POOLS_LIMITED - 1, "it is written last");
     if (limits->values[PROTOCOL_POOL_WORK_MS] != 0) {
         return "work-ms must be in the last line";
     }

@@ -20,7 +20,7 @@ typedef struct {
     uint64_t first, last;
 } dtkv_numbers_t;
 
-#define DTKV_NUMBERS_ALL ((dtkv_numbers_t){0, UINT64_MAX})
+#define DTKV_NUMBERS_ALL ((dtkv_numbers_t) {0, UINT64_MAX})
 
 // Take one more reference to a version, or give one up.
 dtkv_access_map_t *dtkv_access_map_hold (dtkv_access_map_t *self);

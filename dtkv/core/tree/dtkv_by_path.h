@@ -14,10 +14,10 @@ typedef struct {
 } __attribute__ ((may_alias)) dtkv_pathed_t;
 
 #define DTKV_BY_PATH_ITEM(type)                                                                    \
-    _Static_assert(offsetof (type, path) == 0 &&                                                   \
-                       offsetof (type, path_bytes) == offsetof (dtkv_pathed_t, path_bytes) &&      \
-                       sizeof ((type *) 0)->path_bytes == sizeof (uint32_t),                       \
-                   "it begins like dtkv_pathed_t")
+    _Static_assert (offsetof (type, path) == 0 &&                                                  \
+                        offsetof (type, path_bytes) == offsetof (dtkv_pathed_t, path_bytes) &&     \
+                        sizeof ((type *) 0)->path_bytes == sizeof (uint32_t),                      \
+                    "it begins like dtkv_pathed_t")
 
 // How many items come before a path.
 size_t dtkv_by_path_before (const dt_ranked_t *list, const uint8_t *path, size_t bytes);

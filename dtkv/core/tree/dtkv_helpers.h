@@ -33,7 +33,7 @@ static inline msgpack_slice_t dtkv_child_name (size_t top_bytes, msgpack_slice_t
     const size_t skip = top_bytes ? top_bytes + 1 : 0;
     const uint8_t *name = path.data + skip;
     const uint8_t *dot = memchr (name, '.', path.bytes - skip);
-    return (msgpack_slice_t){name, dot ? (size_t) (dot - name) : path.bytes - skip};
+    return (msgpack_slice_t) {name, dot ? (size_t) (dot - name) : path.bytes - skip};
 }
 
 // Replace a buffer's content. The data must not lie in the buffer.
@@ -87,7 +87,7 @@ int dtkv_refuse (dt_buffer_t *why, int code, const char *format, ...)
 
 static inline msgpack_slice_t dtkv_slice_of (const dt_buffer_t *buffer)
 {
-    return (msgpack_slice_t){buffer->data, buffer->bytes};
+    return (msgpack_slice_t) {buffer->data, buffer->bytes};
 }
 
 #endif // DTKV_HELPERS_H

@@ -41,7 +41,8 @@ static inline const dtkv_internal_row_t *dtkv_internal_row (uint16_t operation)
         {DT_LEVEL_CORRECTIONS, NULL},    // DTKV_ZONE_SET
         {DT_LEVEL_CORRECTIONS, NULL},    // DTKV_REWIND
     };
-    _Static_assert(sizeof rows / sizeof *rows == DTKV_INTERNAL_END - DTKV_RULES_COPY, "a row each");
+    _Static_assert (sizeof rows / sizeof *rows == DTKV_INTERNAL_END - DTKV_RULES_COPY,
+                    "a row each");
     return operation >= DTKV_RULES_COPY && operation < DTKV_INTERNAL_END
                ? &rows[operation - DTKV_RULES_COPY]
                : NULL;

@@ -20,9 +20,9 @@ typedef struct {
 static inline void dtkv_range_read (dtkv_range_t *self, msgpack_cursor_t *cursor)
 {
     self->from =
-        msgpack_cursor_take_nil (cursor) ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
+        msgpack_cursor_take_nil (cursor) ? (msgpack_slice_t) {0} : msgpack_cursor_bytes (cursor);
     self->to_end = msgpack_cursor_take_nil (cursor);
-    self->to = self->to_end ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
+    self->to = self->to_end ? (msgpack_slice_t) {0} : msgpack_cursor_bytes (cursor);
 }
 
 // Is that name in it?

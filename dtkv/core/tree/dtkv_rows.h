@@ -34,7 +34,7 @@ void dtkv_rows_deinit (dtkv_rows_t *self);
 
 static inline msgpack_slice_t dtkv_row_key (const dtkv_row_t *row)
 {
-    return (msgpack_slice_t){dtkv_node_name (row), row->name_bytes};
+    return (msgpack_slice_t) {dtkv_node_name (row), row->name_bytes};
 }
 
 // A word, and the data after `count` words. What a row is too short for reads as 0 or as empty.

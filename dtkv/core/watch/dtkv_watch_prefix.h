@@ -53,7 +53,7 @@ static inline watch_range_t *watch_prefix_range (const watch_prefix_t *self,
         return NULL;
     }
     const size_t skip = self->bytes ? self->bytes + 1 : 0;
-    *name = (msgpack_slice_t){self->path + skip, self->below - skip};
+    *name = (msgpack_slice_t) {self->path + skip, self->below - skip};
     return watch_ranges_first (place->ranges, *name);
 }
 

@@ -447,11 +447,8 @@ static void s_manage (etcd_call_t *call, const ProtobufCMessage *request)
 }
 
 #define S_METHOD(name, json, type, function)                                                       \
-    {                                                                                              \
-        ETCD_METHOD ("/etcdserverpb.Auth/" name, "/v3/auth/" json, etcdserverpb__##type,           \
-                     function),                                                                    \
-            .on_gone = s_on_gone                                                                   \
-    }
+    {ETCD_METHOD ("/etcdserverpb.Auth/" name, "/v3/auth/" json, etcdserverpb__##type, function),   \
+     .on_gone = s_on_gone}
 
 const etcd_method_t etcd_auth_methods[] = {
     S_METHOD ("Authenticate", "authenticate", authenticate, s_authenticate),

@@ -190,10 +190,7 @@ static void s_checks (etcd_call_t *call, const char *query)
     s_run (self);
 }
 
-#define S_PAGE(name, function)                                                                     \
-    {                                                                                              \
-        .path = (name), .on_page = (function), .on_gone = etcd_unary_gone                          \
-    }
+#define S_PAGE(name, function) {.path = (name), .on_page = (function), .on_gone = etcd_unary_gone}
 
 const etcd_method_t etcd_probe_methods[] = {
     S_PAGE ("/health", s_health),

@@ -10,17 +10,17 @@
 #include "dtkv/client/dt_client.h"
 
 // One zero byte. As a range_end, it means that the range has no end.
-#define ETCD_LOWEST_KEY ((ProtobufCBinaryData){1, (uint8_t *) ""})
+#define ETCD_LOWEST_KEY ((ProtobufCBinaryData) {1, (uint8_t *) ""})
 
 static inline ProtobufCBinaryData etcd_binary (dt_bytes_t bytes)
 {
-    return (ProtobufCBinaryData){.len = bytes.bytes, .data = (uint8_t *) bytes.data};
+    return (ProtobufCBinaryData) {.len = bytes.bytes, .data = (uint8_t *) bytes.data};
 }
 
 // The caller frees the copy's data.
 static inline ProtobufCBinaryData etcd_binary_copy (ProtobufCBinaryData self)
 {
-    return (ProtobufCBinaryData){self.len, self.len ? dt_memdup (self.data, self.len) : NULL};
+    return (ProtobufCBinaryData) {self.len, self.len ? dt_memdup (self.data, self.len) : NULL};
 }
 
 // As memcmp. A prefix comes before what is longer.

@@ -141,9 +141,7 @@ static void s_end_page (etcd_call_t *call)
 }
 
 #define S_PAGE(content)                                                                            \
-    {                                                                                              \
-        .hear = s_hear_nothing, .hear_end = s_hear_no_end, .type = (content), .end = s_end_page    \
-    }
+    {.hear = s_hear_nothing, .hear_end = s_hear_no_end, .type = (content), .end = s_end_page}
 
 static const etcd_form_t s_pages[] = {
     [ETCD_PAGE_TEXT] = S_PAGE ("text/plain; charset=utf-8"),

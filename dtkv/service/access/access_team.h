@@ -13,10 +13,10 @@
 
 // The quota of a new team, unless another is given.
 #define ACCESS_TEAM_QUOTA                                                                          \
-    ((protocol_quota_t){.keys_max = 100000,                                                        \
-                        .bytes_max = 256 << 20,                                                    \
-                        .disk_max = 1 << 30,                                                       \
-                        .warn_percent = PROTOCOL_QUOTA_WARN})
+    ((protocol_quota_t) {.keys_max = 100000,                                                       \
+                         .bytes_max = 256 << 20,                                                   \
+                         .disk_max = 1 << 30,                                                      \
+                         .warn_percent = PROTOCOL_QUOTA_WARN})
 
 enum { ACCESS_TEAM_WORK_MS = 20 }; // The limit work-ms of a new team, unless it has another.
 

@@ -19,9 +19,9 @@ enum {
     ALPHABET = sodium_base64_VARIANT_URLSAFE_NO_PADDING,
 };
 
-_Static_assert(PREFIX_BYTES + sodium_base64_ENCODED_LEN (SEALED_BYTES, ALPHABET) ==
-                   ACCESS_TOKEN_TEXT_BYTES,
-               "the text has a fixed length");
+_Static_assert (PREFIX_BYTES + sodium_base64_ENCODED_LEN (SEALED_BYTES, ALPHABET) ==
+                    ACCESS_TOKEN_TEXT_BYTES,
+                "the text has a fixed length");
 
 bool access_token_create (const curve_key_t *cluster, uint64_t expires_ms, curve_key_t *public_key,
                           char text[ACCESS_TOKEN_TEXT_BYTES])

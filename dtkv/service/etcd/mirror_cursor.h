@@ -32,6 +32,6 @@ void mirror_cursor_deinit (mirror_cursor_t *self);
 int mirror_get (etcd_remote_t *etcd, ProtobufCBinaryData key, int64_t revision);
 
 // The least key. As the end of a range, it means that there is no end.
-#define MIRROR_ZERO ((ProtobufCBinaryData){1, (uint8_t *) ""})
+#define MIRROR_ZERO ((ProtobufCBinaryData) {1, (uint8_t *) ""})
 
 #endif // MIRROR_CURSOR_H

@@ -3,8 +3,8 @@
 #include "base/dt_quantity.h"
 #include "transport/protocol/protocol_topic.h"
 
-_Static_assert((int) PROTOCOL_CONSUMER_NAME_BYTES_MAX == (int) PROTOCOL_TIMER_NAME_BYTES_MAX,
-               "one rule covers all names");
+_Static_assert ((int) PROTOCOL_CONSUMER_NAME_BYTES_MAX == (int) PROTOCOL_TIMER_NAME_BYTES_MAX,
+                "one rule covers all names");
 
 bool topic_check_name (dt_bytes_t name, service_problem_t *problem)
 {

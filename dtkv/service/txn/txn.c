@@ -13,10 +13,7 @@
 #define LIFETIME (F (ATTACH) | F (TTL) | F (KEEP_TTL)) // At most one of them is given.
 
 // All verbs need TXN_PATH.
-#define VERB(name, needs, ...)                                                                     \
-    {                                                                                              \
-        name, F (PATH) | (needs), __VA_ARGS__                                                      \
-    }
+#define VERB(name, needs, ...) {name, F (PATH) | (needs), __VA_ARGS__}
 
 const txn_verb_row_t txn_verbs[TXN_VERBS] = {
     [TXN_NOTHING] = {"nothing", 0, 0, 0},

@@ -21,7 +21,7 @@ static void s_write_bytes (dt_buffer_t *out, msgpack_slice_t bytes)
     msgpack_write_bin (out, bytes.data, (uint32_t) bytes.bytes);
 }
 
-_Static_assert(sizeof (dtkv_cross_step_t) < 64 * sizeof (uint64_t), "each field has a bit");
+_Static_assert (sizeof (dtkv_cross_step_t) < 64 * sizeof (uint64_t), "each field has a bit");
 
 static void s_write (const void *fields, s_layout_t layout, dt_buffer_t *out)
 {

@@ -30,9 +30,9 @@ typedef struct dtkv_crossing {
 static inline dt_buffer_t dtkv_crossing_take_spare (dtkv_store_t *store)
 {
     dtkv_cross_t *cross = store->tree.cross;
-    return (dt_buffer_t){.data = cross->spares_count > 0 ? cross->spares[--cross->spares_count]
-                                                         : dt_malloc (DTKV_SPARE_BYTES),
-                         .capacity = DTKV_SPARE_BYTES};
+    return (dt_buffer_t) {.data = cross->spares_count > 0 ? cross->spares[--cross->spares_count]
+                                                          : dt_malloc (DTKV_SPARE_BYTES),
+                          .capacity = DTKV_SPARE_BYTES};
 }
 
 // It replaces dt_buffer_deinit.
@@ -41,7 +41,7 @@ static inline void dtkv_crossing_give_back (dtkv_store_t *store, dt_buffer_t *bu
     dtkv_cross_t *cross = store->tree.cross;
     if (buffer->capacity == DTKV_SPARE_BYTES && cross->spares_count < DTKV_SPARES_MAX) {
         cross->spares[cross->spares_count++] = buffer->data;
-        *buffer = (dt_buffer_t){0};
+        *buffer = (dt_buffer_t) {0};
     } else {
         dt_buffer_deinit (buffer);
     }

@@ -7,11 +7,11 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_holds.h"
 
-_Static_assert((int) DTKV_HOLD_WAITING == PROTOCOL_HOLD_WAITING &&
-                   (int) DTKV_HOLD_GRANTED == PROTOCOL_HOLD_PREPARED &&
-                   (int) DTKV_HOLD_DOUBTFUL == PROTOCOL_HOLD_IN_DOUBT &&
-                   (int) DTKV_HOLD_DECIDED == PROTOCOL_HOLD_COMMITTED,
-               "states are sent as they are stored");
+_Static_assert ((int) DTKV_HOLD_WAITING == PROTOCOL_HOLD_WAITING &&
+                    (int) DTKV_HOLD_GRANTED == PROTOCOL_HOLD_PREPARED &&
+                    (int) DTKV_HOLD_DOUBTFUL == PROTOCOL_HOLD_IN_DOUBT &&
+                    (int) DTKV_HOLD_DECIDED == PROTOCOL_HOLD_COMMITTED,
+                "states are sent as they are stored");
 
 static void s_write_item (const dtkv_view_t *view, const dtkv_hold_t *hold, dt_buffer_t *items)
 {

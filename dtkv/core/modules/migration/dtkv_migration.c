@@ -67,8 +67,8 @@ void dtkv_departure_enter (dtkv_departure_t *self, uint32_t phase)
                                      [PROTOCOL_SUBTREE_SWITCHED] = true,
                                      [PROTOCOL_SUBTREE_FAILED] = true,
                                      [PROTOCOL_SUBTREE_CANCELLED] = true},
-        [PROTOCOL_SUBTREE_SWITCHED] =
-            {[PROTOCOL_SUBTREE_DONE] = true, [PROTOCOL_SUBTREE_FAILED] = true},
+        [PROTOCOL_SUBTREE_SWITCHED] = {[PROTOCOL_SUBTREE_DONE] = true,
+                                       [PROTOCOL_SUBTREE_FAILED] = true},
     };
     dt_assert (is_legal[self->phase][phase]);
     self->phase = phase;

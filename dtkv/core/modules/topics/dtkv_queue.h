@@ -131,8 +131,8 @@ typedef struct {
 
 static inline dtkv_queue_space_t dtkv_queue_space (const dtkv_queue_context_t *context)
 {
-    return (dtkv_queue_space_t){*context->group_jobs, dtkv_queue_jobs_left (context),
-                                context->has_many_rates};
+    return (dtkv_queue_space_t) {*context->group_jobs, dtkv_queue_jobs_left (context),
+                                 context->has_many_rates};
 }
 
 // Whether a keyed queue has as many jobs as it makes without looking at their keys.

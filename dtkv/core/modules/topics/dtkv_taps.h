@@ -117,8 +117,8 @@ static inline bool dtkv_slices_overlap (msgpack_slice_t one, msgpack_slice_t oth
 
 static inline dtkv_feed_name_t dtkv_tap_name (const dtkv_tap_t *self)
 {
-    return (dtkv_feed_name_t){self->id, dtkv_slice_of (&self->feed.topic),
-                              dtkv_slice_of (&self->feed.source)};
+    return (dtkv_feed_name_t) {self->id, dtkv_slice_of (&self->feed.topic),
+                               dtkv_slice_of (&self->feed.source)};
 }
 
 void dtkv_taps_deinit (dtkv_taps_t *self);

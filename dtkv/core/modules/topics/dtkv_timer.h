@@ -18,7 +18,7 @@ static inline bool dtkv_node_is_timer (const dtkv_node_t *node)
 
 static inline dtkv_lifetime_t dtkv_timer_held_lifetime (uint64_t now_ms)
 {
-    return (dtkv_lifetime_t){.ttl_ms = 1, .deadline_ms = now_ms + DTKV_TTL_MS_MAX};
+    return (dtkv_lifetime_t) {.ttl_ms = 1, .deadline_ms = now_ms + DTKV_TTL_MS_MAX};
 }
 
 static inline bool dtkv_timer_is_held (const dtkv_lifetime_t *lifetime, uint64_t now_ms)

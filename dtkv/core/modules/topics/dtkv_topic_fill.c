@@ -485,7 +485,7 @@ static int s_judge_timer (const s_page_t *self, const dt_buffer_t *value,
     return code ? code : dtkv_quota_judge_publish (self->context, self->path);
 }
 
-_Static_assert(PROTOCOL_FILL_TIME_OF_DAY == DTKV_DEADLINE_WALL, "a time of day is stored as sent");
+_Static_assert (PROTOCOL_FILL_TIME_OF_DAY == DTKV_DEADLINE_WALL, "a time of day is stored as sent");
 
 static dtkv_lifetime_t s_read_due (const dtkv_context_t *context, msgpack_cursor_t *cursor)
 {

@@ -92,15 +92,15 @@ static inline const dtkv_topic_sums_t *dtkv_topics_totals (const dtkv_topics_t *
 static inline dtkv_queue_context_t
 dtkv_topics_context (dtkv_topics_t *self, const dtkv_topic_t *topic, dtkv_topic_now_t now)
 {
-    return (dtkv_queue_context_t){topic->first,
-                                  topic->end,
-                                  now.wall_ms,
-                                  now.cluster_ms,
-                                  &self->before.jobs_and_takes,
-                                  topic->jobs_max,
-                                  self->outbox,
-                                  self->tree->has_shares,
-                                  self->tree->has_many_rates};
+    return (dtkv_queue_context_t) {topic->first,
+                                   topic->end,
+                                   now.wall_ms,
+                                   now.cluster_ms,
+                                   &self->before.jobs_and_takes,
+                                   topic->jobs_max,
+                                   self->outbox,
+                                   self->tree->has_shares,
+                                   self->tree->has_many_rates};
 }
 
 // How many more jobs and waiting takes a topic's queues may have, beyond those that each is assured of.
@@ -109,8 +109,8 @@ uint64_t dtkv_topics_jobs_left (const dtkv_topics_t *self, const dtkv_topic_t *t
 static inline dtkv_queue_space_t dtkv_topics_space (const dtkv_topics_t *self,
                                                     const dtkv_topic_t *topic)
 {
-    return (dtkv_queue_space_t){dtkv_topics_totals (self)->jobs_and_takes,
-                                dtkv_topics_jobs_left (self, topic), self->tree->has_many_rates};
+    return (dtkv_queue_space_t) {dtkv_topics_totals (self)->jobs_and_takes,
+                                 dtkv_topics_jobs_left (self, topic), self->tree->has_many_rates};
 }
 
 // The topic at a position; NULL beyond the end.

@@ -7,7 +7,7 @@
 // Below the level nothing is told, so that no client raises the level just by sending `track`.
 protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id)
 {
-    _Static_assert(DT_LEVEL_TRACKS == DT_LEVEL_LARGE_REMOVALS, "one flag stands for both");
+    _Static_assert (DT_LEVEL_TRACKS == DT_LEVEL_LARGE_REMOVALS, "one flag stands for both");
     protocol_changed_t changed = dtkv_tracks_find (self->tree.tracks, tracked_id);
     changed.is_told = self->agreed.large_removals || changed.index > 0;
     return changed;

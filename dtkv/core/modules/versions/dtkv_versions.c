@@ -139,8 +139,8 @@ static bool s_load (const dtkv_row_t *row, dtkv_scope_t *scope)
         return false;
     }
     dt_assert (dtkv_node_name (row)[0] == 'S' && row->name_bytes - 1u <= sizeof scope->path);
-    _Static_assert(offsetof (dtkv_scope_t, path_bytes) == DTKV_SCOPE_WORDS * sizeof (uint64_t),
-                   "a scope begins with the words of its row");
+    _Static_assert (offsetof (dtkv_scope_t, path_bytes) == DTKV_SCOPE_WORDS * sizeof (uint64_t),
+                    "a scope begins with the words of its row");
     uint64_t words[DTKV_SCOPE_WORDS] = {0};
     for (size_t i = 0; i < DTKV_SCOPE_WORDS && i * sizeof *words < row->value_bytes; i++) {
         words[i] = dtkv_row_word (row, i);

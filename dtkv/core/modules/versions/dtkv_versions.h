@@ -212,14 +212,14 @@ static inline bool dtkv_scope_has_stamps (const dtkv_scope_t *scope)
 
 static inline msgpack_slice_t dtkv_scope_top (const dtkv_scope_t *scope)
 {
-    return (msgpack_slice_t){scope->path, scope->path_bytes};
+    return (msgpack_slice_t) {scope->path, scope->path_bytes};
 }
 
 // The path for which the user has turned versions on.
 static inline msgpack_slice_t dtkv_scope_root (const dtkv_scope_t *scope)
 {
-    return (msgpack_slice_t){scope->path,
-                             scope->root_bytes ? scope->root_bytes : scope->path_bytes};
+    return (msgpack_slice_t) {scope->path,
+                              scope->root_bytes ? scope->root_bytes : scope->path_bytes};
 }
 
 // Whether a move of the subtree at a path takes only some of the versions that the user has asked for.
