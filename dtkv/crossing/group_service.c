@@ -132,6 +132,12 @@ void group_service_deinit (group_service_t *self)
 uint32_t group_service_route (const group_service_t *self, group_route_t *route)
 {
     const cluster_catalog_t *copy = self->cluster ? &self->cluster->copy : NULL;
+    // A route may have been idle for long. A removed node gets no messages, but may still send some,
+    // so a call to it would look slow, and not lost.
+    const cluster_node_t *known = copy ? cluster_catalog_node (copy, route->node) : NULL;
+    if (known && known->state == CLUSTER_NODE_REMOVED && known->id != self->node_id) {
+        route->node = 0;
+    }
     if (route->node == 0 && copy) {
         const cluster_group_t *listed = cluster_catalog_group (copy, route->id);
         if (listed && listed->voters.count > 0) {
