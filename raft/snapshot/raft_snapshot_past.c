@@ -152,8 +152,9 @@ void raft_snapshot_past_on_read (raft_snapshots_t *self, const log_writer_read_d
         s_ask_time (self, done->cookie, done->first + 1);
     } else {
         const uint64_t latest_ms = s_latest_ms (self, base);
-        atomic_store (&self->options.past->wall_ms,
-                      done->first == done->cookie ? wall_ms : raft_past_base_ms (latest_ms, wall_ms));
+        atomic_store (&self->options.past->wall_ms, done->first == done->cookie
+                                                        ? wall_ms
+                                                        : raft_past_base_ms (latest_ms, wall_ms));
     }
 }
 
@@ -230,9 +231,11 @@ static void s_choose (const raft_snapshots_t *self, machine_base_t *piece)
     }
     piece->index = past->bases[at].log.index;
     piece->term = past->bases[at].log.term;
-    const raft_past_gauge_t *gauge = self->options.past; // It may have seen an entry that has gone since.
-    const uint64_t known_ms =
-        piece->index > 0 && atomic_load (&gauge->index) == piece->index ? atomic_load (&gauge->wall_ms) : 0;
+    const raft_past_gauge_t *gauge =
+        self->options.past; // It may have seen an entry that has gone since.
+    const uint64_t known_ms = piece->index > 0 && atomic_load (&gauge->index) == piece->index
+                                  ? atomic_load (&gauge->wall_ms)
+                                  : 0;
     piece->latest_ms = known_ms ? known_ms : s_latest_ms (self, &past->bases[at]);
     piece->is_oldest = at == 0;
 }
