@@ -153,6 +153,21 @@ static uint64_t s_reach_ms (const backup_series_item_t *item)
     return count > 0 ? list[count - 1].to_ms : 0;
 }
 
+void backup_series_warn_of_log (const char *path, const dt_env_t *env)
+{
+    backup_series_t series;
+    backup_series_open (&series, path, env);
+    if (s_reach_ms (series.items) > series.items->finished_ms) {
+        char time[DT_MOMENT_TEXT_BYTES];
+        dt_moment_write (s_reach_ms (series.items), time);
+        dt_log_warn (env, BACKUP_LOG_PART,
+                     "this restores only the backup %s, without the log that was shipped after "
+                     "it. To include that log, run the same command with --until %s",
+                     path, time);
+    }
+    backup_series_close (&series);
+}
+
 // --- choosing ------------------------------------------------------------------------------------
 
 // The last backup that the same node has taken.

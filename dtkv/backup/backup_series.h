@@ -39,4 +39,7 @@ void backup_series_list_spans (const backup_series_t *self, dt_buffer_t *spans);
 int backup_series_choose (const backup_series_t *self, uint64_t *time_ms, const dt_env_t *env,
                           const backup_series_item_t **item_p);
 
+// Warn if `path` is a backup whose shipped log reaches a later moment, which a restore of it leaves out.
+void backup_series_warn_of_log (const char *path, const dt_env_t *env);
+
 #endif // BACKUP_SERIES_H

@@ -229,6 +229,7 @@ int dtd_backup_restore (const node_config_t *config, const char *backup, bool sa
                         const dt_env_t *env)
 {
     if (config->restore_until_ms == 0 && !backup_series_is (backup)) {
+        backup_series_warn_of_log (backup, env);
         return node_restore (config, backup, salvage, env);
     }
     const backup_reader_options_t options = {

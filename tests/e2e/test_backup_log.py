@@ -106,6 +106,17 @@ def test_keys_messages_and_new_groups_come_back_from_encrypted_uploads(workspace
     Topic(node).publish(100, 150)
 
 
+def test_a_restore_of_one_backup_names_the_later_moment_of_its_log(workspace):
+    node, folder = shipping_node(workspace)
+    put_and_ship(node, "late")
+    backup = scheduled_backups(folder)[-1]
+    check("--until" in node.ctl("backup", "restore", f"{backup}/", "shop", "-n").err, "dtctl")
+    restored, said = restored_node(workspace, backup)
+    check_equal(restored.ctl("get", "shop.k").text, "base")
+    later = re.findall(r"--until (\S+)", said)[0]
+    check_equal(restored_value(workspace, backup, "--until", later), "late")
+
+
 def test_the_log_goes_on_after_a_restart_and_does_not_grow_at_rest(workspace):
     node, folder = shipping_node(workspace)
     first = put_and_ship(node, "first")

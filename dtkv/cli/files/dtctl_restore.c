@@ -392,6 +392,8 @@ int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *name, bo
     if (rc == 0 && !is_file && (until || backup_series_is (name))) {
         rc = s_open_moment (ctl, name, until, &env, &moment);
         name = backup_until_path (&moment);
+    } else if (rc == 0 && !is_file) {
+        backup_series_warn_of_log (name, &env);
     }
     rc = rc ? rc : dtctl_backup_open (ctl, name, is_file, &env, &self.restore.reader);
     rc = rc ? rc : backup_reader_require_key (self.restore.reader);
