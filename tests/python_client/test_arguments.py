@@ -222,6 +222,8 @@ class Arguments(unittest.TestCase):
         ):
             with self.assertRaises(TypeError):
                 call()
+        with self.assertRaisesRegex(TypeError, "an index or a datetime"):
+            wrong.get("a", at="14:02")
 
     def test_reads_that_may_be_0_seconds_old_are_linearizable(self) -> None:
         self.world.result(

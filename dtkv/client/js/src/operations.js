@@ -91,7 +91,8 @@ const PAST_INDEX = 1n << 61n; // marks an index that the node may answer from it
 
 /** An index; or a time, as the marked index that stands for it. @param {unknown} value */
 function moment(value) {
-  if (!(value instanceof Date)) return /** @type {number} */ (whole(value, 'an index'));
+  if (isWhole(value)) return /** @type {number} */ (value);
+  if (!(value instanceof Date)) throw new TypeError(`expected an index or a Date, not ${value}`);
   if (value.getTime() > 0) return PAST_TIME | BigInt(value.getTime());
   throw new TypeError(`a time must be a valid Date after the start of 1970, not ${value}`);
 }

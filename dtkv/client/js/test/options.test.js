@@ -376,6 +376,10 @@ test('no condition is dropped', () => {
   }
 });
 
+test('a time that is given as text is refused with what to give instead', () => {
+  assert.throws(() => op.getAt('k', '14:02'), /an index or a Date/);
+});
+
 test('tryLock honours its timeout', async () => {
   const patient = new Store([], { timeout: 3600000, ttl: 1000 }, undefined);
   await assert.rejects(patient.tryLock('k', { timeout: 1 }), { code: 'TIMEOUT' });

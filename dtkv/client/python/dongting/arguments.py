@@ -44,8 +44,10 @@ def to_number(name: str, value: Any, low: int = 0, high: int = (1 << 64) - 1) ->
 
 def to_moment(name: str, value: Any) -> int:
     """An index; or a time, as the marked index that stands for it."""
-    if not isinstance(value, datetime):
+    if hasattr(value, "__index__"):
         return to_number(name, value)
+    if not isinstance(value, datetime):
+        raise TypeError(f"{name} must be an index or a datetime with a time zone, not {value!r}")
     if value.utcoffset() is None:
         raise ValueError(f"{name} needs a time zone, as in datetime.now(timezone.utc)")
     ms = (value - EPOCH) // timedelta(milliseconds=1)
