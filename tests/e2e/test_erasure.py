@@ -90,5 +90,22 @@ def test_a_team_erases_only_its_own_past(workspace: Workspace) -> None:
     check_equal(erasures(node), 0)
 
 
+def test_a_misspelt_path_erases_nothing(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", history_bytes_max="128KiB")
+    for erases in ["app.pw"], ["shpo", "--yes"]:  # The second round has a past that was cut short.
+        index = str(node.ctl("put", "-p", "app.pw", SECRET, "-o", "json").record()["index"])
+        node.ctl("rm", "app.pw")
+        if erases == ["app.pw"]:
+            node.ctl("move-subtree", "app", "--to", "2")
+        node.restart()
+        for path in "shpo", "app.wp":
+            check("--yes" in node.ctl("forget", "--versions", path, code=3).err, path)
+        check_equal(node.ctl("get", "app.pw", "--at", index).text, SECRET)
+        before = erasures(node)
+        node.ctl("forget", "--versions", *erases)
+        until(lambda before=before: erasures(node) == before + 2, "both groups erase")
+        check_equal(files_with_secret(node), [])
+
+
 if __name__ == "__main__":
     lib.main(globals())

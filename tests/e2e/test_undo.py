@@ -77,6 +77,8 @@ def test_a_time_or_a_lost_index_is_read_and_reverted(workspace: Workspace) -> No
     check("hunter" not in node.ctl("diff", "shop", now(), now()).text, "nothing has changed")
     check(b"secret" in node.ctl("get", "shop.db.%types").out, "the mark is back")
     node.ctl("revert", "shop", then, "--undo", code=2)
+    node.ctl("revert", "shpo", then, code=3)
+    node.ctl("revert", "shop.new", then)
 
 
 def test_a_time_follows_moves_and_mount_points(workspace: Workspace) -> None:
@@ -100,6 +102,86 @@ def test_a_time_follows_moves_and_mount_points(workspace: Workspace) -> None:
     check_equal(paths, ["shop.on.0", "shop.db.new", "shop.db.port", "shop.db.host"])
     node.ctl("revert", "shop", then)
     check_equal(exported(node), json.dumps(SHOP))
+
+
+def test_a_time_inside_a_transaction_is_refused_with_one_that_works(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    node.ctl("mount", "-p", "bank.a", "2")
+    node.ctl("mount", "bank.b", "3")
+
+    def find_refusal() -> tuple[str, str] | None:
+        began = now()
+        node.ctl("txn", f"then put bank.a.k {began}", f"put bank.b.k {began}")
+        written = node.ctl("log", "bank", "--since", began, "-o", "json").records()[0]["time_ms"]
+        for before_ms in range(3):
+            when = datetime.fromtimestamp((written - before_ms) / 1000, timezone.utc).isoformat()
+            if (ran := node.ctl("diff", "bank", when, code=None)).code:
+                return when, ran.err
+        return None
+
+    when, refusal = lib.until(find_refusal, "a transaction takes more than a millisecond")
+    works = re.findall(r"such as (\S+Z)", refusal)[0]
+    for command in "diff bank", "ls -R bank --at", "export bank --format json --at", "revert bank":
+        check(works in node.ctl(*command.split(), when, code=1).err, command)
+        node.ctl(*command.split(), works)
+
+
+def test_what_is_in_the_way_stops_a_revert_and_its_dry_run(workspace: Workspace) -> None:
+    node = workspace.node(console="tcp://127.0.0.1:*")
+    node.ctl("versions", "kept", "--count", "9")
+    for top in "app", "kept":
+        for name in "a", "d.k", "f", "t.k", "x":
+            node.ctl("put", "-p", f"{top}.{name}", "good")
+        node.ctl("mkdir", "--ttl", "1h", f"{top}.gone")
+        index = str(node.ctl("put", f"{top}.gone.k", "1", "-o", "json").record()["index"])
+        when = now() if top == "app" else index
+        for name in "d", "f", "t", "gone":
+            node.ctl("rm", "-ry", f"{top}.{name}")
+        for name in "a", "d", "f.live":
+            node.ctl("put", "-p", "--convert", "--ttl", "1h", f"{top}.{name}", "temporary")
+        node.ctl("topic", "add", f"{top}.t")
+        node.ctl("put", f"{top}.x", "bad")
+        for flags in [], ["-n"]:
+            said = node.ctl("revert", top, when, *flags, code=4).err
+            check(f": {top}.a, {top}.d, {top}.t, {top}.f.live. Remove" in said, said)
+            check(
+                f"{top}.d is no" in node.ctl("revert", f"{top}.d.k", when, *flags, code=4).err, top
+            )
+        body = json.dumps({"do": "revert", "index": int(index), "dry_run": True}).encode()
+        check_equal(
+            Http(node).ask("POST", f"/v1/log/{top}/a", body, {"Content-Type": JSON}).status, 409
+        )
+        check_equal(node.ctl("get", f"{top}.x").text, "bad")
+        for name in "a", "d", "f.live":
+            node.ctl("rm", f"{top}.{name}")
+        node.ctl("topic", "rm", "-y", f"{top}.t")
+        node.ctl("revert", top, when)
+        check_equal(node.ctl("ls", "-Rv", top).text.count("good"), 5)
+
+
+def test_a_secret_is_masked_under_its_former_name(workspace: Workspace) -> None:
+    node = workspace.node(console="tcp://127.0.0.1:*")
+    start = now()
+    for name, value in ("old.pw", "hunter2"), ("old.pin", "X7"), ("old.host", "db1"):
+        index = str(node.ctl("put", "-p", f"app.{name}", value, "-o", "json").record()["index"])
+    then = now()
+    node.ctl("mv", "app.old", "app.new")
+    node.ctl("put", "app.chance", "X7")
+    for name in "pw", "pin":
+        node.ctl("secret", f"app.new.{name}")
+    for read in f"log app --since {start}", f"diff app {then}", f"diff app {index}":
+        shown = node.ctl(*read.split()).text
+        check("hunter2" not in shown and shown.count("X7") == 1, shown)
+        check("- app.old.host\tdb1" in shown and "+ app.chance\tX7" in shown, shown)
+    http = Http(node)
+    body = json.dumps({"do": "revert", "time": then, "dry_run": True}).encode()
+    for shown in (
+        node.ctl("diff", "app", start, then).text,
+        http.get(f"/v1/log/app?since={start}&until={then}").body.decode(),
+        http.ask("POST", "/v1/log/app", body, {"Content-Type": JSON}).body.decode(),
+    ):
+        check("hunter2" not in shown and "db1" in shown, shown)
+    check("app.old.pw may hold a secret" in node.ctl("revert", "app", then).err, "a warning")
 
 
 def test_other_replicas_are_asked_before_a_time_is_refused(workspace: Workspace) -> None:

@@ -392,7 +392,7 @@ def test_a_type_goes_back_with_its_key(workspace: Workspace) -> None:
         _says(_run(node, f"revert v.a {index} --undo", 4), "v.a.x was changed again")
 
 
-def test_a_key_that_revert_skips_keeps_its_type(workspace: Workspace) -> None:
+def test_a_key_gets_its_type_back_once_nothing_is_in_its_way(workspace: Workspace) -> None:
     node = _keeping(workspace)
     for path in ("v.a", "plain"):
         node.ctl(
@@ -402,13 +402,14 @@ def test_a_key_that_revert_skips_keeps_its_type(workspace: Workspace) -> None:
         _run(node, f"rm {path}.n")
         _run(node, f"put --ttl 1h {path}.n 9")
         for reverted in (f"{path}.n", path):
-            _run(node, f"revert {reverted} {index}")
-            check_equal(_run(node, f"get {path}.%types").text, '{"boolean":["b"]}')
+            _says(_run(node, f"revert {reverted} {index}", 4), f"{path}.n. Remove them")
+        _run(node, f"rm {path}.n")
         _run(node, f"rm {path}.b")
         _run(node, f"revert {path} {index}")
-        check_equal(_run(node, f"get {path}.%types").text, '{"boolean":["b"]}')
+        _holds(node, path, {"b": True, "m": {"x": 1}, "n": 1, "s": "a"})
     _run(node, "rm -ry plain.m")
-    _says(_run(node, f"revert plain.m.x {index}", 3), "revert the directory above it")
+    for flags in "", "-n":
+        _says(_run(node, f"revert plain.m.x {index} {flags}", 3), "revert the directory above it")
     _run(node, f"revert plain.m {index}")
     _holds(node, "plain.m", {"x": 1})
 
@@ -559,8 +560,8 @@ def test_a_mistyped_path_is_noticed(workspace: Workspace) -> None:
     _run(node, "rm v.secret")
     for flags in "", "--undo", "-m why":
         _says(_run(node, f"revert v.typo {index} {flags}", 3), "v.typo")
-    for path in "v.secret", "typo":
-        _says(_run(node, f"revert {path} {index - 1}"), f"{path} does not exist")
+    _says(_run(node, f"revert v.secret {index - 1}"), "v.secret does not exist")
+    _says(_run(node, f"revert typo {index - 1}", 3), "typo")
     _says(_run(node, "log v.typo"), "no changes are kept")
     _says(_run(node, "forget --versions v.typo", 3), "nothing was erased")
     _run(node, f"get v.secret --at {index}")

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/cli/dtctl_moment.h"
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_walk.h"
@@ -22,6 +23,7 @@ typedef struct {
     uint32_t group;     // The path's; 0 if it is not known.
     uint64_t index;     // Of the erasure in that group.
     uint64_t erased;    // Kept versions.
+    bool has_versions;  // Or had them, until an earlier erasure.
     bool only_hides;    // The caller may not operate the cluster.
     bool has_old_group; // One is below feature level 13, so its files stay.
 } s_erasure_t;
@@ -41,7 +43,7 @@ static int s_erase_versions (s_erasure_t *self, dt_bytes_t top)
             dt_client_versions_forget (self->ctl->client, top, cursor, &options, &result);
         dt_result_free (&previous);
         uint64_t erased = 0;
-        if (code == DT_NOT_FOUND && top.bytes > self->path.bytes) {
+        if (code == DT_NOT_FOUND) {
             break;
         }
         if (code != DT_SUCCESS) {
@@ -49,9 +51,7 @@ static int s_erase_versions (s_erasure_t *self, dt_bytes_t top)
         } else if (!dt_result_versions_forget (result, &erased, &cursor)) {
             rc = dtctl_fail_written ("forget");
         }
-        if (code == DT_NOT_FOUND) {
-            dtctl_complain ("forget: if its versions have expired, put any value there first");
-        }
+        self->has_versions = true;
         self->erased += erased;
     } while (rc == 0 && cursor.index != 0);
     dt_result_free (&result);
@@ -175,6 +175,21 @@ static int s_erase_in_groups (s_erasure_t *self)
 
 // --- the command ---------------------------------------------------------------------------------
 
+// A misspelt path would cost all groups their past, and leave the secret in its kept versions.
+static int s_check_path (const s_erasure_t *self)
+{
+    dtctl_await_replays (self->ctl);
+    dtctl_caller_t caller = dtctl_caller (self->ctl);
+    if (self->has_versions || dtctl_args_has (&self->ctl->args, "yes") ||
+        !document_past_is_unused (&caller.base, self->path, DT_AT_TIME (1))) {
+        return 0;
+    }
+    return service_refuse_at (&caller.base, SERVICE_NOT_FOUND, self->path,
+                              "does not exist, and the retained past shows no write there, so "
+                              "nothing was erased. Check the path. If it was removed earlier, or "
+                              "to repeat an erasure, add --yes");
+}
+
 static void s_report (const s_erasure_t *self)
 {
     dtctl_output_t *out = self->ctl->out;
@@ -210,6 +225,7 @@ int dtctl_erase (dtctl_t *self)
     int rc = dtctl_connect (self);
     rc = rc ? rc : dtctl_take_scope (self, self->args.arguments[0], &erasure.path);
     rc = rc ? rc : s_erase_all_versions (&erasure);
+    rc = rc ? rc : s_check_path (&erasure);
     if (rc) {
         return rc;
     }

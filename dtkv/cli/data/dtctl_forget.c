@@ -52,6 +52,7 @@ static int dtctl_forget (dtctl_t *self)
 // clang-format off
 static const dtctl_flag_t s_forget_flags[] = {
     {"versions", 0, NULL, "take a path instead of INDEX, and erase its earlier values", false},
+    {"yes", 'y', NULL, "with --versions: erase even if the path seems never to have existed", false},
     {0},
 };
 
@@ -62,7 +63,8 @@ const dtctl_command_t dtctl_command_forget = {
     "Kept versions stay. To erase a secret, replace it and use --versions with its path. That\n"
     "hides all earlier values at and below the path from every read, and needs `admin` there.\n"
     "If you also have `operate`, it ends the whole past of all groups, and the nodes delete the\n"
-    "files that held it.\n"
+    "files that held it. If the path does not exist and the past shows no write there, nothing is\n"
+    "erased and the exit code is 3.\n"
     "\n"
     "  dtctl forget --versions app.db.password\n"
     "  dtctl forget 123456\n",

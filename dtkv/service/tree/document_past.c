@@ -2,8 +2,12 @@
 
 #include <inttypes.h>
 
+#include "base/dt_calendar.h"
+#include "base/dt_moment_posix.h"
 #include "dtkv/client/calls/client_diff.h"
 #include "dtkv/client/calls/client_past.h"
+#include "dtkv/client/calls/client_seek.h"
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_log.h"
 
@@ -12,6 +16,7 @@ typedef struct {
     dt_bytes_t path;
     document_past_use_t use;
     dt_result_t *result; // Owned: the reply to the last probe.
+    size_t replies;      // That the probes have got from groups.
 } s_choice_t;
 
 int document_past_refuse (service_caller_t *caller)
@@ -21,9 +26,10 @@ int document_past_refuse (service_caller_t *caller)
                            "log, or the node still runs 0.6.0 and must be upgraded first");
 }
 
-static void s_ignore_reply (void *user, const dt_result_t *reply)
+static void s_count_reply (void *user, const dt_result_t *reply)
 {
-    (void) user, (void) reply;
+    (void) reply;
+    ((s_choice_t *) user)->replies++;
 }
 
 // Make the shortest request that needs the same past. Returns a code of the client.
@@ -49,8 +55,84 @@ static int s_probe (s_choice_t *self, uint64_t index)
     const dt_diff_range_t range = {.from_index = index, .items_max = is_log};
     options.flags = DT_PREVIOUS | (is_log ? DT_KEYS_ONLY : DT_NO_VALUES);
     return client_diff (caller->client, self->path, &range, &options,
-                        &(client_diff_hooks_t){.take_reply = s_ignore_reply}, &self->result);
+                        &(client_diff_hooks_t){.user = self, .take_reply = s_count_reply},
+                        &self->result);
 }
+
+// --- times that cannot be ordered against a write ------------------------------------------------
+
+static void s_ignore_subtree (void *user, dt_bytes_t path, int code, dt_bytes_t why)
+{
+    (void) user, (void) path, (void) code, (void) why;
+}
+
+// Unlike the probe for a subtree, this has each group place the times. A page may not reach all groups.
+static int s_probe_exactly (s_choice_t *self, uint64_t index, uint64_t end)
+{
+    if (self->use != DOCUMENT_PAST_SUBTREE && self->use != DOCUMENT_PAST_DIFF) {
+        return s_probe (self, index);
+    }
+    const client_diff_hooks_t hooks = {.left_out = s_ignore_subtree, .is_exact = true};
+    const bool is_one_group = self->replies == 1;
+    dt_diff_range_t range = {index, end, .items_max = is_one_group};
+    dt_iterator_t items;
+    int code;
+    do {
+        const dt_call_options_t options = self->caller->options (self->caller, DT_KEYS_ONLY);
+        dt_result_t *previous = self->result;
+        code =
+            client_diff (self->caller->client, self->path, &range, &options, &hooks, &self->result);
+        dt_result_free (&previous);
+    } while (code == DT_SUCCESS && !is_one_group &&
+             dt_result_diff (self->result, &items, &range.after) && range.after.bytes > 0);
+    return code;
+}
+
+static bool s_is_uncertain (const s_choice_t *self)
+{
+    return dt_result_reason (self->result) == DT_REASON_FOREIGN_INDEX;
+}
+
+static bool s_is_answer (int code)
+{
+    return code == DT_SUCCESS || code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR;
+}
+
+// The last probe was uncertain. Report that, with a slightly earlier time that is not.
+static int s_refuse_uncertain (s_choice_t *self, uint64_t index, uint64_t end)
+{
+    static const uint16_t steps_ms[] = {1,  2,  3,  4,   6,   8,   12,  16,  24,  32,
+                                        48, 64, 96, 128, 192, 256, 384, 512, 768, 1024};
+    dt_result_t refusal = *self->result;
+    dt_buffer_t text = {0};
+    dt_buffer_append (&text, refusal.message.data, refusal.message.bytes);
+    dt_result_t *first = self->result;
+    self->result = NULL;
+    uint64_t tried[2] = {0};
+    int code = DT_COMPACTED;
+    for (size_t i = 0; i < sizeof steps_ms / sizeof *steps_ms && (i == 0 || s_is_uncertain (self));
+         i++) {
+        tried[0] = protocol_past_time_ms (index) > steps_ms[i] ? index - steps_ms[i] : index;
+        tried[1] = protocol_past_time_ms (end) > steps_ms[i] ? end - steps_ms[i] : end;
+        code = s_probe_exactly (self, tried[0], tried[1]);
+    }
+    const char *lead = ", such as";
+    for (size_t i = 0; i < 2 && s_is_answer (code); i++) {
+        if (protocol_past_time_ms (tried[i])) {
+            char time[DT_CALENDAR_BYTES];
+            dt_calendar_write (protocol_past_time_ms (tried[i]), time);
+            dt_buffer_printf (&text, "%s %.*s", lead, DT_CALENDAR_BYTES, time);
+            lead = " to";
+        }
+    }
+    refusal.message = dt_bytes (text.data, text.bytes);
+    const int rc = self->caller->fail (self->caller, self->path, DT_COMPACTED, &refusal);
+    dt_buffer_deinit (&text);
+    dt_result_free (&first);
+    return rc;
+}
+
+// --- choosing ------------------------------------------------------------------------------------
 
 // Returns a code of the client: DT_NOT_FOUND if no versions are kept, or if they are of no use.
 static int s_probe_versions (const s_choice_t *self, dt_versions_diff_t diff)
@@ -116,9 +198,16 @@ static int s_choose_marked (s_choice_t *self, uint64_t *index, uint64_t *end)
     if (code == DT_COMPACTED && s_choose_kept (self, index, end)) {
         return 0;
     }
-    return service_may_pass (code) || dt_result_reason (self->result) == DT_REASON_BEFORE_PAST
-               ? self->caller->fail (self->caller, self->path, code, self->result)
-               : 0;
+    if (service_may_pass (code) || dt_result_reason (self->result) == DT_REASON_BEFORE_PAST) {
+        return self->caller->fail (self->caller, self->path, code, self->result);
+    }
+    if (!protocol_past_time_ms (*index) && !protocol_past_time_ms (*end)) {
+        return 0;
+    }
+    if (self->use == DOCUMENT_PAST_SUBTREE || self->use == DOCUMENT_PAST_DIFF) {
+        (void) s_probe_exactly (self, *index, *end);
+    }
+    return s_is_uncertain (self) ? s_refuse_uncertain (self, *index, *end) : 0;
 }
 
 // If nothing reaches the index, it stays plain: kept versions or other groups may give a part of the answer.
@@ -134,7 +223,7 @@ static int s_choose_plain (s_choice_t *self, uint64_t *index, uint64_t *end)
     }
     const int code = s_probe (self, client_past_mark (*index));
     const int reason = dt_result_reason (self->result);
-    if (code == DT_SUCCESS || code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR) {
+    if (s_is_answer (code)) {
         *index = client_past_mark (*index);
         *end = *end ? client_past_mark (*end) : 0;
     } else if (reason == DT_REASON_REPLAYING) {
@@ -158,4 +247,65 @@ int document_past_choose (service_caller_t *caller, dt_bytes_t path, document_pa
         needs_mark ? s_choose_marked (&self, index, end) : s_choose_plain (&self, index, end);
     dt_result_free (&self.result);
     return rc;
+}
+
+// --- paths that nobody has used ------------------------------------------------------------------
+
+static int s_seek (service_caller_t *caller, dt_bytes_t path, const client_seek_t *seek,
+                   dt_result_t **result_p)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    dt_result_free (result_p);
+    WAIT_FOR (caller->client, result_p, client_seek_async, path, seek, &options);
+}
+
+// The history needs no replay, and may reach further back than the retained past.
+static bool s_is_in_history (service_caller_t *caller, dt_bytes_t path)
+{
+    client_seek_t seek = {0};
+    dt_result_t *result = NULL;
+    for (bool more = true; more && !seek.is_found;) {
+        more = s_seek (caller, path, &seek, &result) == DT_SUCCESS &&
+               client_seek_advance (&seek, result);
+    }
+    dt_result_free (&result);
+    return seek.is_found;
+}
+
+// The time with which a refusal ends if the past is too short; otherwise 0.
+static uint64_t s_earliest_ms (const dt_result_t *result)
+{
+    char text[DT_CALENDAR_BYTES + 1] = "";
+    if (dt_result_reason (result) == DT_REASON_BEFORE_PAST &&
+        result->message.bytes >= DT_CALENDAR_BYTES) {
+        const char *end = (const char *) result->message.data + result->message.bytes;
+        memcpy (text, end - DT_CALENDAR_BYTES, DT_CALENDAR_BYTES);
+    }
+    uint64_t time_ms;
+    return dt_moment_parse_utc (text, &time_ms) ? time_ms : 0;
+}
+
+bool document_past_is_unused (service_caller_t *caller, dt_bytes_t path, uint64_t since)
+{
+    enum { TRIES_MAX = 8 }; // Each group that has had the path may name a later time.
+    dt_call_options_t options = caller->options (caller, 0);
+    int code = dt_client_get (caller->client, path, &options, NULL);
+    if ((code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) || s_is_in_history (caller, path)) {
+        return false;
+    }
+    dt_diff_range_t range = {.from_index = since, .items_max = 1};
+    dt_result_t *result = NULL;
+    for (int i = 0; i < TRIES_MAX && (i == 0 || protocol_past_time_ms (range.from_index)); i++) {
+        options = caller->options (caller, DT_KEYS_ONLY);
+        dt_result_free (&result);
+        code = dt_client_past_log (caller->client, path, &range, &options, &result);
+        range.from_index = DT_AT_TIME (s_earliest_ms (result));
+    }
+    dt_iterator_t items;
+    dt_versions_cursor_t next;
+    dt_version_t write;
+    const bool is_unused = code == DT_SUCCESS && dt_result_versions_log (result, &items, &next) &&
+                           !dt_version_next (&items, &write);
+    dt_result_free (&result);
+    return is_unused;
 }

@@ -25,6 +25,10 @@ typedef enum {
 int document_past_choose (service_caller_t *caller, dt_bytes_t path, document_past_use_t use,
                           uint64_t *index, uint64_t *end);
 
+// Whether a path is probably misspelt: it does not exist, and no write at or below it is known. The search
+// begins at `since`, or where the retained past does. False if the nodes cannot tell. This reports nothing.
+bool document_past_is_unused (service_caller_t *caller, dt_bytes_t path, uint64_t since);
+
 // Report that a node has refused a marked index as one in its future.
 int document_past_refuse (service_caller_t *caller);
 

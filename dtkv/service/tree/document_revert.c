@@ -72,11 +72,25 @@ static void s_keep_parents (document_revert_t *self, dt_bytes_t path)
 void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
 {
     const dt_bytes_t path = item->path;
-    const uint32_t was = item->has_before ? item->before.flags : 0;
+    uint32_t was = item->has_before ? item->before.flags : 0;
     const uint32_t is = item->has_after ? item->after.flags : 0;
-    if ((was | is) & (DT_NODE_TOPIC | DT_NODE_LOCK | DT_NODE_TEMPORARY)) {
+    const dt_bytes_t parent = document_directory (document_prefix (path));
+    const json_t *skipped = item->has_after ? NULL : document_map_get (self->skipped, parent);
+    if (json_is_integer (skipped) && !(json_integer_value (skipped) & DT_NODE_DIRECTORY)) {
+        was |= DT_NODE_TEMPORARY; // Its directory does not come back.
+    }
+    if (item->has_before && !(was & DOCUMENT_REVERT_STAYS)) {
+        // A topic can replace an empty directory, and then nothing is missing.
+        if (is & DOCUMENT_REVERT_STAYS && !(is & DT_NODE_TOPIC && was & is & DT_NODE_DIRECTORY)) {
+            document_skipped_add (&self->obstacles, path);
+        } else if (json_integer_value (skipped) & (DT_NODE_TOPIC | DT_NODE_LOCK)) {
+            document_skipped_add (&self->obstacles, parent);
+            document_map_set (&self->skipped, parent, json_true ()); // Name it only once.
+        }
+    }
+    if ((was | is) & DOCUMENT_REVERT_STAYS) {
         document_skipped_add ((was | is) & DT_NODE_TOPIC ? &self->topics : &self->left, path);
-        document_map_set (&self->skipped, path, json_true ());
+        document_map_set (&self->skipped, path, json_integer (is));
         if (item->has_after) {
             s_keep_parents (self, path);
         }
@@ -260,6 +274,8 @@ void document_revert_each (const document_revert_t *self,
     for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
         if (step.after.kind == DT_STATE_KEY) {
             document_secrets_recall_key (&secrets, step.path, step.before.kind != DT_STATE_KEY);
+            document_secrets_recall_value (&secrets, step.path, step.after.value,
+                                           step.before.kind != DT_STATE_KEY);
         }
         if (self->options.keeps_values) {
             document_secrets_mask_states (&secrets, step.path, &step.before, &step.after);
@@ -297,6 +313,7 @@ static void s_clear (document_revert_t *self)
     dt_buffer_deinit (&self->mounted.names);
     dt_buffer_deinit (&self->irreversible.names);
     dt_buffer_deinit (&self->newcomers.names);
+    dt_buffer_deinit (&self->obstacles.names);
     dt_buffer_deinit (&self->lost.names);
     dt_buffer_deinit (&self->recreated.names);
     dt_buffer_deinit (&self->mount);
@@ -446,7 +463,7 @@ static int s_place_undo (document_revert_t *self)
                : s_find_stamp (self, document_directory (document_prefix (path)), &is_found);
 }
 
-int document_revert_plan (document_revert_t *self)
+static int s_plan (document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->options.path;
@@ -484,6 +501,12 @@ int document_revert_plan (document_revert_t *self)
         memmove (top, top + 1, --self->count * sizeof *top);
     }
     return rc;
+}
+
+int document_revert_plan (document_revert_t *self)
+{
+    const int rc = s_plan (self);
+    return rc ? rc : document_revert_check_obstacles (self);
 }
 
 // For each outermost directory that goes, the number of nodes that go with it, including itself.

@@ -11,6 +11,9 @@
 #include "dtkv/service/tree/document_diff.h"
 #include "dtkv/service/tree/document_revert.h"
 
+// A revert does not change the nodes that have one of these flags.
+enum { DOCUMENT_REVERT_STAYS = DT_NODE_TOPIC | DT_NODE_LOCK | DT_NODE_TEMPORARY };
+
 // Some paths, of which the first few are named. Start with all zero.
 typedef struct {
     size_t count;
@@ -54,12 +57,13 @@ struct document_revert {
     document_reach_t reach;          // The mounted subtrees whose past is not known.
     document_skipped_t newcomers;    // Keys that go, and may have been moved out of those.
     dt_buffer_t mount;               // The prefix of the last mount point that the diff has shown.
-    json_t *skipped;                 // The paths of all the above.
-    document_skipped_t lost;         // Keys without the needed version.
-    size_t lost_bytes;               // Of their paths.
-    json_t *lost_paths;              // Those keys. True if what is below one stays too.
-    json_t *lost_parents; // The prefixes above them. True if one must stay for their sake.
-    json_t *untyped;      // The prefixes whose `%types` are lost.
+    json_t *skipped; // The paths of all the above. Those of the first two have their present flags.
+    document_skipped_t obstacles; // Those of them that keep a permanent node from coming back.
+    document_skipped_t lost;      // Keys without the needed version.
+    size_t lost_bytes;            // Of their paths.
+    json_t *lost_paths;           // Those keys. True if what is below one stays too.
+    json_t *lost_parents;         // The prefixes above them. True if one must stay for their sake.
+    json_t *untyped;              // The prefixes whose `%types` are lost.
 
     // For merging types.
     json_t *kinds; // The dt_diff_kind_t of each path that goes back.
@@ -129,8 +133,14 @@ void document_skipped_add (document_skipped_t *self, dt_bytes_t path);
 // Refuse if a subtree is left out, and a key that the revert discards may have come from there.
 int document_revert_check_newcomers (const document_revert_t *self);
 
+// Refuse if something that stays keeps a permanent node from coming back.
+int document_revert_check_obstacles (document_revert_t *self);
+
+// Report that the directory above the path is missing.
+int document_revert_refuse_orphan (const document_revert_t *self);
+
 // Call this if nothing differs. A path that does not exist is noted, as it may be misspelt. It is a
-// failure, DT_NOT_FOUND, if its subtree keeps versions and has none of it.
+// failure, DT_NOT_FOUND, if neither its versions nor the past show that it has existed.
 int document_revert_check_path (const document_revert_t *self);
 
 // Get the next operation; *place begins at 0. The removals come first, and the deepest of them.

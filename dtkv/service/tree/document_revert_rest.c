@@ -1,11 +1,13 @@
 // document_revert_rest - says what a revert leaves out.
 
 #include "base/dt_escape.h"
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
+#include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"
-#include "transport/protocol/protocol_past.h"
+#include "dtkv/service/tree/document_stored.h"
 
 enum { NAMES_MAX = 10 };
 
@@ -66,6 +68,79 @@ int document_revert_check_newcomers (const document_revert_t *self)
     return rc;
 }
 
+// A directory that becomes a key again must be emptied. Kept versions do not show what stays in it.
+static void s_find_in_directory (document_revert_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = self->caller->options (self->caller, DT_RECURSIVE);
+    dt_list_t *list = client_list_open (self->caller->client, path, 0, &options);
+    dt_buffer_t whole = {0};
+    for (dt_list_item_t item; dt_list_next (list, &item) == DT_SUCCESS;) {
+        if (item.node.flags & DOCUMENT_REVERT_STAYS) {
+            document_skipped_add (&self->obstacles, document_whole_path (&whole, path, item.name));
+        }
+    }
+    dt_list_close (&list);
+    dt_buffer_deinit (&whole);
+}
+
+int document_revert_refuse_orphan (const document_revert_t *self)
+{
+    return service_refuse_at (self->caller, SERVICE_NOT_FOUND, self->options.path,
+                              "has no parent directory now; revert the directory above it");
+}
+
+// The path itself comes back. If a directory above it cannot be read, the write will tell.
+static int s_check_parents (document_revert_t *self)
+{
+    service_caller_t *caller = self->caller;
+    dt_bytes_t above = self->options.path;
+    dt_node_t node = {.flags = DT_NODE_DIRECTORY};
+    size_t missing = 0;
+    while ((above = document_directory (document_prefix (above))).bytes > 0) {
+        const dt_call_options_t options = caller->options (caller, 0);
+        dt_result_t *result = NULL;
+        const int code = dt_client_get (caller->client, above, &options, &result);
+        (void) (code == DT_SUCCESS && dt_result_node (result, &node));
+        dt_result_free (&result);
+        if (code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR) {
+            break;
+        }
+        missing++;
+    }
+    if (!(node.flags & DT_NODE_DIRECTORY) || node.flags & (DT_NODE_LOCK | DT_NODE_TOPIC)) {
+        return service_refuse_at (caller, SERVICE_IN_THE_WAY, above,
+                                  "is no longer an ordinary directory, so nothing was written; "
+                                  "remove it, and then revert that path");
+    }
+    // Only a transaction from the history does not create them.
+    return missing > 0 && !self->is_kept && !self->patch.if_unchanged
+               ? document_revert_refuse_orphan (self)
+               : 0;
+}
+
+int document_revert_check_obstacles (document_revert_t *self)
+{
+    bool creates_top = false;
+    for (size_t i = 0; i < self->count; i++) {
+        const document_revert_change_t *change = &self->changes[i];
+        if (change->present.kind == DT_STATE_DIRECTORY && change->earlier.kind == DT_STATE_KEY) {
+            s_find_in_directory (self, change->path);
+        }
+        creates_top |= i == 0 && change->present.kind == DT_STATE_ABSENT &&
+                       change->path.bytes == self->options.path.bytes;
+    }
+    const document_skipped_t *found = &self->obstacles;
+    if (found->count == 0) {
+        return creates_top ? s_check_parents (self) : 0;
+    }
+    return service_refuse (self->caller, SERVICE_IN_THE_WAY,
+                           "nothing was written, because temporary keys, locks or topics are in "
+                           "the way of permanent keys%.*s%s. Remove them and try again, or revert "
+                           "the other paths one by one",
+                           (int) found->names.bytes, (const char *) found->names.data,
+                           found->count > NAMES_MAX ? ", ..." : "");
+}
+
 static bool s_stop_at_first (void *user, const dt_version_t *version)
 {
     (void) version;
@@ -90,7 +165,8 @@ int document_revert_check_path (const document_revert_t *self)
         rc = document_log_page (&log);
     }
     dt_result_free (&log.result);
-    if (rc == 0 && self->keeps_versions && !has_versions) {
+    if (rc == 0 && !has_versions &&
+        (self->keeps_versions || document_past_is_unused (caller, path, self->options.index))) {
         return caller->fail (caller, path, DT_NOT_FOUND, NULL);
     }
     if (rc == 0) {

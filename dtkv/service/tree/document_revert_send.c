@@ -63,8 +63,7 @@ static int s_send_transaction (const document_revert_t *self, uint64_t *index)
     bool held = false;
     int rc = 0;
     if (code == DT_PARENT_DIR_NOT_EXISTS) {
-        rc = service_refuse_at (caller, SERVICE_NOT_FOUND, self->options.path,
-                                "has no parent directory now; revert the directory above it");
+        rc = document_revert_refuse_orphan (self);
     } else if (!dt_code_is_success (code)) {
         rc = caller->fail (caller, self->options.path, code, result);
     } else if (!dt_result_txn (result, &held, &iterator)) {
@@ -169,6 +168,10 @@ static json_t *s_find_former_marks (const document_revert_t *self)
         }
         document_secrets_recall (&past, self->options.index);
         document_secrets_recall_key (&past, change->path, change->present.kind != DT_STATE_KEY);
+        if (self->newcomers.count > 0) {
+            document_secrets_recall_value (&past, change->path, change->earlier.value,
+                                           change->present.kind != DT_STATE_KEY);
+        }
         const bool was_secret = past.marked && document_secrets_covers (&past, change->path);
         if (past.is_blind || past.lacks_marks) {
             service_note_at (

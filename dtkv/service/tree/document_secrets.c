@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_diff.h"
 #include "dtkv/client/dt_client_watch.h"
@@ -23,6 +24,7 @@ void document_secrets_deinit (document_secrets_t *self)
     json_decref (self->watched);
     json_decref (self->unmarked);
     json_decref (self->changed);
+    json_decref (self->values);
     dt_buffer_deinit (&self->mark);
     for (size_t i = 0; i < json_object_size (self->scouted); i++) {
         dt_result_free (&self->scouts[i].result);
@@ -530,19 +532,18 @@ static void s_leave_out (void *user, dt_bytes_t path, int code, dt_bytes_t why)
     dt_buffer_deinit (&buffer);
 }
 
-// Note all marks since the start of the view. Unlike a watch, this reaches the groups that no longer have
-// the path. False if they are not known.
-static bool s_ask_for_marks (document_secrets_t *self, dt_bytes_t path)
+// Pass each reply of a diff from the start of the view to `take`. False if it is not complete.
+static bool s_ask (document_secrets_t *self, dt_bytes_t path, uint32_t flags,
+                   void (*take) (void *asking, const dt_result_t *reply))
 {
     service_caller_t *caller = self->lookup.caller;
     s_asking_t asking = {.secrets = self};
-    const client_diff_hooks_t hooks = {s_no_margin, s_leave_out, &asking,
-                                       .take_reply = s_take_marks};
+    const client_diff_hooks_t hooks = {s_no_margin, s_leave_out, &asking, .take_reply = take};
     dt_diff_range_t range = {.from_index = self->since};
     dt_result_t *result = NULL;
     bool is_known;
     do {
-        const dt_call_options_t options = caller->options (caller, DT_PREVIOUS | DT_NO_VALUES);
+        const dt_call_options_t options = caller->options (caller, flags);
         dt_result_t *previous = result;
         dt_iterator_t items;
         is_known = client_diff (caller->client, path, &range, &options, &hooks, &result) == 0 &&
@@ -552,6 +553,13 @@ static bool s_ask_for_marks (document_secrets_t *self, dt_bytes_t path)
     } while (is_known && range.after.bytes > 0);
     dt_result_free (&result);
     return is_known;
+}
+
+// Note all marks since the start of the view. Unlike a watch, this reaches the groups that no longer have
+// the path. False if they are not known.
+static bool s_ask_for_marks (document_secrets_t *self, dt_bytes_t path)
+{
+    return s_ask (self, path, DT_PREVIOUS | DT_NO_VALUES, s_take_marks);
 }
 
 // For a key whose removal neither the kept versions nor a watch have shown.
@@ -599,6 +607,47 @@ void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, boo
     }
     if (is_gone && !document_map_get (self->removed, path)) {
         s_note_unseen_removal (self, path);
+    }
+}
+
+static void s_note_value (document_secrets_t *self, dt_bytes_t path, dt_bytes_t value)
+{
+    if (value.bytes > 0 && document_secrets_has (self, path)) {
+        const uint64_t hash = dt_hash64 (value.data, value.bytes, 0);
+        s_remember (self, &self->values, dt_bytes (&hash, sizeof hash));
+    }
+}
+
+static void s_take_values (void *user, const dt_result_t *reply)
+{
+    s_asking_t *asking = user;
+    document_secrets_t *self = asking->secrets;
+    dt_iterator_t items = {0};
+    asking->has_reply = dt_result_diff (reply, &items, NULL);
+    for (dt_version_t write; self->is_log && dt_version_next (&items, &write);) {
+        s_note_value (self, write.path, write.after.value);
+    }
+    for (dt_diff_item_t item; !self->is_log && dt_diff_item_next (&items, &item);) {
+        s_note_value (self, item.path, item.after.value);
+    }
+}
+
+void document_secrets_recall_value (document_secrets_t *self, dt_bytes_t path, dt_bytes_t value,
+                                    bool is_gone)
+{
+    enum { SHORT_BYTES = 5 }; // As in `false`, or in a port number.
+    if (!self->scouts || value.bytes <= (is_gone ? 0 : SHORT_BYTES) || document_is_types (path) ||
+        (!protocol_past_is_marked (self->since) && s_is_kept (self))) {
+        return;
+    }
+    if (!self->has_values) {
+        self->has_values = true;
+        (void) s_ask (self, self->top, self->is_log ? DT_PREVIOUS : 0, s_take_values);
+    }
+    const uint64_t hash = dt_hash64 (value.data, value.bytes, 0);
+    if (document_map_get (self->values, dt_bytes (&hash, sizeof hash)) &&
+        !document_secrets_has (self, path)) {
+        s_assume_secret (self, path);
     }
 }
 

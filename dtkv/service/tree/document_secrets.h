@@ -4,6 +4,7 @@
 // list. In a view of the past it is also secret if it had the mark when it was removed or replaced, or if
 // it was renamed to or from a secret path. If no node says whether a path is secret, it counts as one.
 // In a view of the retained past (protocol_past.h), a path is secret if it has had the mark at any time since.
+// Only kept versions record renames. Without them, a former name is recognized by its value.
 
 #ifndef DOCUMENT_SECRETS_H
 #define DOCUMENT_SECRETS_H
@@ -26,6 +27,9 @@ typedef struct {
     uint64_t index;  // Of that write.
     document_log_t *scouts; // Owned. They read ahead of the view. The last one has `top`.
     json_t *scouted;        // Owned: their paths, each with whether it is in the group of `top`.
+    json_t *values;         // Owned: hashes of the values that secret keys have got since.
+    bool has_values;        // They have been read.
+    bool is_log;            // The view shows each write of the retained past. The caller sets this.
     bool has_watched;
     uint64_t since;              // The index at which the view begins.
     bool has_asked, lacks_marks; // The groups were asked for the marks since then; and did not say.
@@ -67,6 +71,11 @@ void document_secrets_recall (document_secrets_t *self, uint64_t since);
 // After that, for a key whose earlier value is shown: if the history is in several groups, read that of its
 // own. A key that `is_gone` counts as secret if its marks cannot be found.
 void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, bool is_gone);
+
+// Likewise, with a value that is shown. The key counts as secret from now on if a secret key in the view has
+// got that value since. A short value may be the same by chance, so it counts only if the key `is_gone`.
+void document_secrets_recall_value (document_secrets_t *self, dt_bytes_t path, dt_bytes_t value,
+                                    bool is_gone);
 
 // For showing a watch, whose keys may be gone by now: learn from the changes of one event, and which
 // marks a path had at an index.
