@@ -120,7 +120,7 @@ def test_the_past_outlives_a_mounted_directory(workspace: Workspace) -> None:
             check_equal(_run(node, f"get {top}.db.host --at {at}").lines, [value])
         check_equal(_run(node, f"get {top}.db.pool.size --at {index}").lines, ["moved"])
         _run(node, f"get {top}.db.host --at {gone}", 3)
-        _says(_run(node, f"ls {top}.db.pool --at {index}", 1), "changed groups")
+        check_equal(_run(node, f"ls {top}.db.pool --at {index}").lines, ["size"])
         check_equal(
             _run(node, f"diff {top}.db.host {index} {gone}").lines, [f"- {top}.db.host\tmid"]
         )
