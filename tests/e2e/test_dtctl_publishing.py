@@ -261,7 +261,7 @@ def test_commands_on_keys_cannot_change_the_number_of_partitions(workspace: Work
     for line in "put a.e.partitions 2", "rm a.e.partitions", "mv a.e.partitions x", "rm -ry a":
         says(run(node, line, 4), "is a topic")
     says(run(node, f"import {old} --to a", 4), "is a topic")
-    says(run(node, f"revert a {index}"), "not rolled back")
+    says(run(node, f"revert a {index}", 4), "in the way of permanent keys: a.e.partitions")
     says(run(node, f"export a {new}", 1), "skipped")
     check_equal(os.listdir(os.path.join(new, "e")), [])
     check_equal(run(node, "get a.e.partitions").text, "3")
