@@ -104,6 +104,10 @@ def test_keys_messages_and_new_groups_come_back_from_encrypted_uploads(workspace
     check(f"the moment {before[:10]}" in ran.err, ran.err)
     check_equal(node.ctl("get", "shop.k").text, "PLAIN-TEXT")
     Topic(node).publish(100, 150)
+    node.ctl(
+        "snapshot", "restore", str(folder), "shop.k", "--to", "old", "--until", before, *secret
+    )
+    check_equal(node.ctl("get", "old").text, "PLAIN-TEXT")
 
 
 def test_a_restore_of_one_backup_names_the_later_moment_of_its_log(workspace):

@@ -163,7 +163,9 @@ def test_a_sole_node_whose_snapshots_are_missing_says_what_to_do(workspace: Work
 
 
 def test_writes_outlive_damage_to_the_snapshots_of_all_members(workspace: Workspace) -> None:
-    cluster = lib.Cluster(workspace, snapshot_after="1MiB", segment_size="1MiB", past_age="0").start()
+    cluster = lib.Cluster(
+        workspace, snapshot_after="1MiB", segment_size="1MiB", past_age="0"
+    ).start()
     node = cluster.nodes[cluster.leader()]
     outgrow_the_log(node)
     cluster.ctl("put", "last", "write")

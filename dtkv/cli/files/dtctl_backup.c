@@ -431,8 +431,7 @@ static int dtctl_backup (dtctl_t *self)
         return rc;
     }
     return saves      ? s_save_to (self, directory)
-           : restores ? dtctl_backup_restore (self, "backup restore", directory, false, path,
-                                              dtctl_args_value (&self->args, "until"))
+           : restores ? dtctl_backup_restore (self, "backup restore", directory, false, path)
                       : dtctl_backup_verify (self, "backup verify", directory, false);
 }
 

@@ -23,6 +23,6 @@ int dtctl_backup_verify (dtctl_t *self, const char *action, const char *name, bo
 
 // `path` NULL: restore the tree of every group.
 int dtctl_backup_restore (dtctl_t *self, const char *action, const char *name, bool is_file,
-                          const char *path, const char *until);
+                          const char *path);
 
 #endif // DTCTL_BACKUP_H

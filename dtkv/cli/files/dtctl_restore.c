@@ -363,8 +363,9 @@ static int s_open_moment (dtctl_t *ctl, const char *name, const char *text, cons
 }
 
 int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *name, bool is_file,
-                          const char *path, const char *until)
+                          const char *path)
 {
+    const char *until = dtctl_args_value (&ctl->args, "until");
     const char *to = dtctl_args_value (&ctl->args, "to");
     const char *from = path ? path : ".";
     int rc = dtctl_connect (ctl);

@@ -190,6 +190,10 @@ static int dtctl_snapshot (dtctl_t *self)
         return dtctl_usage (self, "--decrypt-with applies only to status and restore, with a "
                                   "directory from dtctl backup save");
     }
+    if (dtctl_args_has (&self->args, "until") &&
+        (!reads_directory || strcmp (verb, "restore") != 0)) {
+        return dtctl_usage (self, "--until applies only to restore, with a node's backup-dir");
+    }
     if (dtctl_args_has (&self->args, "keys-only") && !name) {
         return dtctl_usage (self, "--keys-only applies only to save, status and restore");
     }
@@ -197,7 +201,7 @@ static int dtctl_snapshot (dtctl_t *self)
         return dtctl_backup_verify (self, "snapshot status", name, !reads_directory);
     }
     if (strcmp (verb, "restore") == 0 && self->args.arguments_count == 3) {
-        return dtctl_backup_restore (self, "snapshot restore", name, !reads_directory, self->args.arguments[2], NULL);
+        return dtctl_backup_restore (self, "snapshot restore", name, !reads_directory, self->args.arguments[2]);
     }
     if (save != (name != NULL) || self->args.arguments_count > 2 ||
         (!save && strcmp (verb, "take") != 0)) {
@@ -221,6 +225,7 @@ static const dtctl_flag_t s_snapshot_flags[] = {
     {"decrypt-with", 0, "FILE", "status, restore: the key file that opens an encrypted backup",
      false},
     {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
+    {"until", 0, "TIME", "restore: the moment to bring back from a node's backup-dir", false},
     {"dry-run", 'n', NULL, "restore: only show what would change", false},
     {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},
     {"keys-only", 0, NULL, "leave out topics and their messages, instead of failing", false},
