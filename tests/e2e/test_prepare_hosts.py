@@ -44,7 +44,7 @@ def follow_the_page(workspace, steps):
         until(lambda: shell(f"{put} {client}", None).code == 0, "the gateway serves", period_s=0.2)
         check(shell(put, None).code != 0, "the gateway needs a certificate")
         shell(f": < /dev/tcp/{name}/9335")
-    verify = "ssh db1 'dtctl backup verify /var/backups/dongting/*/'"
+    verify = "ssh db1 'dtctl backup verify /var/backups/dongting'"
     until(lambda: shell(verify, None).code == 0, "there is a backup", 90, period_s=1)
     return shell
 
