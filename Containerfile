@@ -1,8 +1,10 @@
 # A node in a container, or dtetcd beside one, without root: podman build -t dongting . (docs/operate/INSTALL.md, "In a container").
 FROM debian:trixie-slim AS build
+COPY --from=docker.io/mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
 COPY . /dongting
 WORKDIR /dongting
-RUN apt-get update && scripts/deps && apt-get install -y --no-install-recommends debhelper
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates debhelper
+RUN scripts/deps-toolchain /usr/local && scripts/deps
 RUN cmake --preset release -DDT_TESTS=OFF && cmake --build --preset release --target package
 
 FROM debian:trixie-slim

@@ -2,8 +2,11 @@
 # Programs of the build, as the tests, run in an emulator.
 set (CMAKE_SYSTEM_NAME Linux)
 set (CMAKE_SYSTEM_PROCESSOR aarch64)
-set (CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
-set (CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+set (CMAKE_C_COMPILER clang-22)
+set (CMAKE_CXX_COMPILER clang++-22)
+foreach (language C CXX ASM)
+    set (CMAKE_${language}_COMPILER_TARGET aarch64-linux-gnu)
+endforeach ()
 set (CMAKE_LIBRARY_ARCHITECTURE aarch64-linux-gnu)
 set (CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64)
 set (ENV{PKG_CONFIG_LIBDIR} /usr/lib/aarch64-linux-gnu/pkgconfig:/usr/share/pkgconfig)

@@ -21,7 +21,7 @@ inside () {
         cd /
         exec env -u CC -u CFLAGS -u LDFLAGS -u CMAKE_C_COMPILER_LAUNCHER -u CMAKE_GENERATOR \
             -u CXX -u CXXFLAGS -u CMAKE_CXX_COMPILER_LAUNCHER \
-            PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive LC_ALL=C chroot "$1" "${@:3}"' bash "$1" "$root" "${@:2}"
+            PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive LC_ALL=C chroot "$1" "${@:3}"' bash "$1" "$root" "${@:2}"
 }
 
 # make_base: a minimal system, made once. What an interrupted run left is no whole one.
@@ -37,15 +37,27 @@ make_base () {
     touch "$place/base/made"
 }
 
-# make_system NAME COMMAND...: a copy of that in which a command has installed what is needed.
+# add_micromamba ROOT: this machine's, with the certificate authorities that its network may need.
+add_micromamba () {
+    local program
+    program=$(command -v micromamba) || unable "micromamba is not installed, so the system cannot get GCC and CMake"
+    install "$program" "$1/usr/local/bin"
+    [ ! -d /usr/local/share/ca-certificates ] || cp -rL /usr/local/share/ca-certificates "$1/usr/local/share"
+}
+
+# make_system NAME COMMAND...: a copy of the minimal system with GCC and CMake, in which a command has installed the rest.
 make_system () {
     local system=$place/$1 recipe
     # A system that was made before a dependency was added is made again.
-    recipe=$(cat "$root/scripts/deps" - <<< "$*" | cksum)
+    recipe=$(cat "$root"/scripts/deps{,-toolchain} - <<< "$*" | cksum)
     [ "$(cat "$system/ready" 2> /dev/null)" != "$recipe" ] || return 0
     make_base
     rm -rf "$system"
     cp -a "$place/base" "$system"
+    add_micromamba "$system"
+    inside "$system" sh -euc 'apt-get -q update
+        apt-get -q install -y --no-install-recommends ca-certificates
+        /source/scripts/deps-toolchain /usr/local'
     inside "$system" "${@:2}"
     echo "$recipe" > "$system/ready"
 }
