@@ -32,8 +32,10 @@ void backup_shipper_init (backup_shipper_t *self, const backup_schedule_options_
     *self = (backup_shipper_t){
         .options = options,
         .store = store,
-        .ship = {options->env, options->recipients, options->recipients_count,
-                 options->sessions_max},
+        .ship = {.env = options->env,
+                 .recipients = options->recipients,
+                 .recipients_count = options->recipients_count,
+                 .sessions_max = options->sessions_max},
         .behind_ms = INT64_MAX,
         .uploads = *options->upload && backup_upload_uses_name (options->upload),
     };
