@@ -21,9 +21,9 @@ def _compact(node: Node) -> None:
         Topic(node).call(Op.SNAPSHOT_TAKE, None)
 
 
-def test_a_node_whose_snapshots_are_all_damaged_deletes_no_topic(workspace: Workspace) -> None:
+def _damage_all_snapshots(workspace: Workspace, repair: str, **settings: str) -> None:
     cluster = lib.Cluster(
-        workspace, snapshot_after="64KiB", segment_size="1MiB", election_time="2s"
+        workspace, snapshot_after="64KiB", segment_size="1MiB", election_time="2s", **settings
     ).start()
     number = cluster.leader()
     node = cluster.nodes[number]
@@ -39,9 +39,17 @@ def test_a_node_whose_snapshots_are_all_damaged_deletes_no_topic(workspace: Work
     for each in cluster.nodes.values():
         if each is not node:
             each.start(wait=False)
-    node.wait_log("bytes are here, of which 0 were fetched")
+    node.wait_log(repair)
     for each in cluster.nodes.values():
         Topic(each).verify(0, 300)
+
+
+def test_a_node_whose_snapshots_are_all_damaged_deletes_no_topic(workspace: Workspace) -> None:
+    _damage_all_snapshots(workspace, "bytes are here, of which 0 were fetched", past_age="0")
+
+
+def test_such_a_node_rebuilds_its_topics_from_the_log_of_its_past(workspace: Workspace) -> None:
+    _damage_all_snapshots(workspace, "replay first=1 ")
 
 
 def test_a_late_copy_of_a_transaction_changes_neither_it_nor_the_next(workspace: Workspace) -> None:

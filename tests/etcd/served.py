@@ -22,11 +22,11 @@ MIB = 1 << 20
 class Served:
     """A node with a gateway, and a connection to the gateway."""
 
-    def __init__(self, workspace: Workspace, *flags: str) -> None:
+    def __init__(self, workspace: Workspace, *flags: str, **settings: str) -> None:
         program(workspace)
         messages = Messages(workspace)
         self.rpc = messages.etcdserverpb
-        self.node = workspace.node(history_bytes_max="128MiB")
+        self.node = workspace.node(history_bytes_max="128MiB", **settings)
         self.gateway = Gateway(workspace, self.node.endpoint, "dtetcd", *flags).start()
         # A slow gateway serves before it has raised the limits.
         until(lambda: "has its own limit" in self.gateway.log(), "the limits are settled")

@@ -76,7 +76,7 @@ def test_a_snapshot_is_saved_although_the_nodes_file_is_cut_off(workspace: Works
 
 def test_a_snapshot_is_fetched_as_the_client_reads_it(workspace: Workspace) -> None:
     """A gateway that fetched ahead would have the whole file before the node deletes it."""
-    served = Served(workspace)
+    served = Served(workspace, past_age="0")  # The past would keep the file.
     served.fill(96, 512 * KIB)
     slow, canceled = download(served), download(served)
     next(slow)
