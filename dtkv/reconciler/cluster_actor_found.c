@@ -201,6 +201,16 @@ static void s_rebuild (cluster_actor_t *self, const cluster_catalog_t *known,
     }
 }
 
+static bool s_hosts_data (const cluster_actor_t *self)
+{
+    for (size_t i = 0; i < self->report.count; i++) {
+        if (!self->report.replicas[i].is_hidden) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void s_judge_rebuild (const cluster_actor_t *self, const cluster_catalog_t *known,
                              const cluster_founding_t *founding, raft_call_reply_t *reply)
 {
@@ -219,6 +229,13 @@ static void s_judge_rebuild (const cluster_actor_t *self, const cluster_catalog_
                               "node %u has a newer copy of the catalog and does not take requests "
                               "from this node, which may have been removed; ask that node",
                               founding->informed);
+    } else if (founding->voters.count == 1 && founding->voters.ids[0] == own->id &&
+               !s_hosts_data (self)) {
+        // Nodes that have not heard of its admission ignore it, and would ignore its catalog too.
+        cluster_actor_refuse (reply, DT_ERR_BAD_CHANGE,
+                              "node %u hosts no group, and no other active node answers it; ask a "
+                              "node that has data",
+                              own->id);
     } else if (founding->voters.count == 0) {
         cluster_actor_refuse (reply, DT_ERR_BAD_CHANGE,
                               founding->generation ? "no node is ready to host the catalog"
