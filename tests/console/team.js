@@ -22,7 +22,7 @@ const cells = () => page.locator('main td:first-child a').allInnerTexts();
 
 async function view(name) {
   await page.locator('#nav').getByRole('link', { name }).click();
-  await page.getByRole('heading', { name }).waitFor();
+  await page.getByRole('heading', { name, level: 1 }).waitFor();
   assert.deepEqual(await page.locator('main .error, main .notice:visible').allInnerTexts(), []);
 }
 
