@@ -560,8 +560,8 @@ def test_a_mistyped_path_is_noticed(workspace: Workspace) -> None:
     _run(node, "rm v.secret")
     for flags in "", "--undo", "-m why":
         _says(_run(node, f"revert v.typo {index} {flags}", 3), "v.typo")
-    _says(_run(node, f"revert v.secret {index - 1}"), "v.secret does not exist")
-    _says(_run(node, f"revert typo {index - 1}", 3), "typo")
+    for path in "v.secret", "typo":
+        _says(_run(node, f"revert {path} {index - 1}"), f"{path} does not exist")
     _says(_run(node, "log v.typo"), "no changes are kept")
     _says(_run(node, "forget --versions v.typo", 3), "nothing was erased")
     _run(node, f"get v.secret --at {index}")

@@ -8,6 +8,7 @@
 #include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_stored.h"
+#include "transport/protocol/protocol_past.h"
 
 enum { NAMES_MAX = 10 };
 
@@ -165,8 +166,10 @@ int document_revert_check_path (const document_revert_t *self)
         rc = document_log_page (&log);
     }
     dt_result_free (&log.result);
+    const uint64_t since = self->options.index;
+    const bool is_by_time = protocol_past_time_ms (since) != 0;
     if (rc == 0 && !has_versions &&
-        (self->keeps_versions || document_past_is_unused (caller, path, self->options.index))) {
+        (self->keeps_versions || (is_by_time && document_past_is_unused (caller, path, since)))) {
         return caller->fail (caller, path, DT_NOT_FOUND, NULL);
     }
     if (rc == 0) {
