@@ -38,9 +38,11 @@ def shipping_node(workspace, fill=lambda node: None, **settings):
 
 
 def put_and_ship(node, value):
+    """Returns a moment that has the value, and that the shipped log reaches."""
     node.ctl("put", "shop.k", value)
+    moment = moment_now()
     await_shipped(node)
-    return moment_now()
+    return moment
 
 
 def pieces(folder):
