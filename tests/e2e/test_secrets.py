@@ -139,7 +139,8 @@ def test_a_revert_restores_a_mark_that_is_newer_than_its_index(workspace):
         check_equal((marks(node, top), marks(node, f"{top}.d")), (["pw"], ["."]))
     index = index_of(run(node, "put kept.old a"))
     script(node, "mv kept.old kept.new; secret kept.new")
-    check("may hold a secret" in run(node, f"revert kept {index}").err, "marked under a later name")
+    run(node, f"revert kept {index}")
+    check_equal(marks(node, "kept"), ["old", "pw"])
 
 
 def test_a_preview_masks_the_line_of_a_removed_secret(workspace):

@@ -181,7 +181,41 @@ def test_a_secret_is_masked_under_its_former_name(workspace: Workspace) -> None:
         http.ask("POST", "/v1/log/app", body, {"Content-Type": JSON}).body.decode(),
     ):
         check("hunter2" not in shown and "db1" in shown, shown)
-    check("app.old.pw may hold a secret" in node.ctl("revert", "app", then).err, "a warning")
+    node.ctl("revert", "app", then)
+    check_equal(json.loads(node.ctl("get", "app.old.%types").text), {"secret": ["pin", "pw"]})
+
+
+def test_a_secret_is_followed_out_of_the_path_that_is_read(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "far", "2")
+    fates = {
+        "beside": ["mv beside.d beside.e", "secret beside.e.pw"],
+        "twice": ["mv twice.d twice.e", "mv twice.e twice.f", "secret twice.f.pw"],
+        "removed": ["mv removed.d removed.e", "secret removed.e.pw", "rm -ry removed.e"],
+        "across": ["mv across.d far.e", "secret far.e.pw"],
+        "into": ["mkdir vault", "secret vault", "mv into.d.pw vault.pw", "rm -ry into.d"],
+    }
+    for top in fates:
+        node.ctl("put", "-p", f"{top}.d.pw", "hunter2")
+        index = node.ctl("put", f"{top}.d.host", "db1", "-o", "json").record()["index"]
+    then = now()
+    for commands in fates.values():
+        for command in commands:
+            node.ctl(*command.split())
+    for _ in "the history knows the renames", "it was loaded from its files":
+        for top in fates:
+            for read in (
+                f"log {top}.d --since {then}",
+                f"diff {top}.d {then}",
+                f"diff {top}.d {index}",
+            ):
+                shown = node.ctl(*read.split()).text
+                check("hunter2" not in shown and "db1" in shown, f"{read}: {shown}")
+        node.ctl("snapshot", "take")
+        node.restart()
+    for top in fates:
+        node.ctl("revert", f"{top}.d", then)
+        check_equal(json.loads(node.ctl("get", f"{top}.d.%types").text), {"secret": ["pw"]}, top)
 
 
 def test_other_replicas_are_asked_before_a_time_is_refused(workspace: Workspace) -> None:

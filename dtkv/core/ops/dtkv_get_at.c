@@ -1,6 +1,7 @@
 // get_at and diff: what was, out of the history.
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_diff_marks.h"
 #include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_diff_writes.h"
 #include "dtkv/core/tree/dtkv_cost.h"
@@ -8,7 +9,6 @@
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
-#include "transport/protocol/protocol_types.h"
 
 enum { NEAR_EVENTS = 1024 }; // get_at looks through so many before it sorts the rest.
 
@@ -125,54 +125,6 @@ static void s_write_change (dt_buffer_t *out, const dtkv_event_t *first, const d
     }
 }
 
-static void s_add_secret (void *table, protocol_type_t member, const void *name, size_t bytes)
-{
-    if (protocol_type_mark (member) == PROTOCOL_MARK_SECRET) {
-        protocol_types_set_traits (table, name, bytes,
-                                   protocol_traits (PROTOCOL_TYPE_TEXT, PROTOCOL_MARK_SECRET));
-    }
-}
-
-// Write an item with all names that one `%types` key listed as secret before any of its changes. If there
-// are too many, it marks the directory. False if there are none.
-static bool s_write_marks (const dtkv_view_t *view, dtkv_changes_t changes, dt_buffer_t *out)
-{
-    protocol_types_t table = {0};
-    for (const dtkv_changed_t *each = changes.at;
-         each < changes.end && table.names.bytes <= PROTOCOL_TYPES_PART_BYTES; each++) {
-        const dtkv_event_t *event = each->first;
-        msgpack_cursor_t image = dtkv_cursor_of (dtkv_event_before (event), event->before_bytes);
-        (void) msgpack_cursor_array (&image);
-        (void) msgpack_cursor_uint (&image);
-        const msgpack_slice_t json = msgpack_cursor_bytes (&image);
-        if (json.bytes > 0) {
-            (void) protocol_types_read (json.data, json.bytes, s_add_secret, &table);
-        }
-        raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS + 4 * json.bytes);
-    }
-    dt_buffer_t json = {0};
-    dt_buffer_printf (&json, "{\"secret\":[%s",
-                      table.names.bytes > PROTOCOL_TYPES_PART_BYTES ? "\".\"" : "");
-    for (size_t i = 0; i < table.count && table.names.bytes <= PROTOCOL_TYPES_PART_BYTES; i++) {
-        dt_buffer_append (&json, ",", i > 0);
-        protocol_types_quote (&json, protocol_types_name (&table, i), table.items[i].bytes);
-    }
-    dt_buffer_printf (&json, "]}");
-    const bool has_marks = table.count > 0;
-    if (has_marks) {
-        msgpack_write_array (out, 4);
-        msgpack_write_uint (out, DTKV_DIFF_REMOVED);
-        msgpack_write_bin (out, changes.at->first->path, changes.at->first->path_bytes);
-        msgpack_write_array (out, 2);
-        msgpack_write_uint (out, 0);
-        msgpack_write_bin (out, json.data, (uint32_t) json.bytes);
-        msgpack_write_nil (out);
-    }
-    dt_buffer_deinit (&json);
-    protocol_types_deinit (&table);
-    return has_marks;
-}
-
 static void s_decode_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->scan.index = msgpack_cursor_uint (&decoder->cursor);
@@ -209,8 +161,7 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
         } while (next && s_is_at (next, dtkv_event_path (first)));
         raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS);
         if (request->flags == ONLY_MARKS) {
-            count += protocol_types_is_path (first->path, first->path_bytes) &&
-                     s_write_marks (view, own, &items);
+            count += dtkv_diff_write_marks (view, request, own, &items);
         } else if (dtkv_diff_lists_writes (request)) {
             count += dtkv_diff_write_each (view, request, own, &items);
         } else if (first->before_bytes || last->after_bytes || is_merged) {
@@ -231,10 +182,14 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
     dt_buffer_deinit (&items);
 }
 
-// Returns 0, or the code that refuses a diff which could show erased values.
-static int s_judge_erasures (const dtkv_view_t *view, const dtkv_request_t *request,
-                             const dtkv_diff_part_t *part)
+// Returns 0, or the code that refuses a diff which could show erased values, or would lack renames.
+static int s_judge_part (const dtkv_view_t *view, const dtkv_request_t *request,
+                         const dtkv_diff_part_t *part)
 {
+    if (request->flags == ONLY_MARKS &&
+        dtkv_diff_lacks_renames (view, request, s_collect (view, request, part).rest)) {
+        return DTKV_COMPACTED;
+    }
     const msgpack_slice_t path = {request->path.data, request->path.bytes};
     return part->from < part->to && dtkv_erasures_last (&view->tree->erasures, view->history, path,
                                                         part->from, view->tree->pacer)
@@ -246,7 +201,7 @@ static int s_diff_part (const dtkv_view_t *view, const dtkv_request_t *request, 
 {
     dtkv_diff_part_t part;
     int code = dtkv_diff_part_find (&part, view, request);
-    code = code ? code : s_judge_erasures (view, request, &part);
+    code = code ? code : s_judge_part (view, request, &part);
     if (code == 0) {
         msgpack_write_array (reply, 3);
         s_write_page (view, request, &part, reply);
@@ -270,7 +225,7 @@ int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
         part.to < dtkv_history_oldest (history)) {
         return dtkv_answer_nil (reply, DTKV_COMPACTED);
     }
-    const int code = s_judge_erasures (view, request, &part);
+    const int code = s_judge_part (view, request, &part);
     if (code) {
         return dtkv_answer_nil (reply, code);
     }

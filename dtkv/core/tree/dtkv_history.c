@@ -180,6 +180,7 @@ void dtkv_history_deinit (dtkv_history_t *self)
     free (self->events);
     dt_buffer_deinit (&self->record);
     dt_buffer_deinit (&self->of_mounts);
+    dtkv_renames_deinit (&self->renames);
     dtkv_gap_deinit (&self->gap);
     *self = (dtkv_history_t){0};
 }
@@ -386,6 +387,7 @@ void dtkv_history_add (dtkv_history_t *self, uint64_t index, msgpack_slice_t pat
 {
     s_begin_with_images (self, path, before, after);
     dtkv_history_end (self, index, NULL);
+    self->renames.unknown_index = index;
 }
 
 // A cut has holes in the places of the directories that stayed.

@@ -25,6 +25,7 @@
 #include "dtkv/core/tree/dtkv_gap.h"
 #include "dtkv/core/tree/dtkv_history_images.h"
 #include "dtkv/core/tree/dtkv_order.h"
+#include "dtkv/core/tree/dtkv_renames.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 struct dtkv_node;
@@ -101,6 +102,7 @@ typedef struct {
     uint64_t tied_index;          // The last entry that has a tie; 0: none has.
     uint64_t unmounted_index;     // No later entry has ended a mount point. Not in a mirror.
     dt_buffer_t of_mounts;        // The positions of the events of mount points. Not in a mirror.
+    dtkv_renames_t renames;       // Not in a mirror.
     uint64_t gaps;                // How many entries have left one.
     dtkv_history_chunk_t *oldest; // owned list of chunks
     dtkv_history_chunk_t *newest;

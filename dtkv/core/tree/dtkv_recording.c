@@ -282,6 +282,17 @@ static void s_limit_backlog (dtkv_history_t *history, uint64_t added_bytes)
     }
 }
 
+void dtkv_recording_note_rename (dtkv_tree_t *tree, uint64_t index, const dtkv_path_t *from,
+                                 const dtkv_path_t *to)
+{
+    dtkv_history_t *history = tree->history;
+    if (s_records (tree, from->data, from->bytes)) {
+        dtkv_renames_add (&history->renames,
+                          (dtkv_renames_event_t){index, history->next, {from->data, from->bytes}},
+                          (msgpack_slice_t){to->data, to->bytes}, history->first);
+    }
+}
+
 void dtkv_recording_skip (dtkv_tree_t *tree)
 {
     dtkv_gap_set_subtree (&tree->recording.gap, (msgpack_slice_t){0});

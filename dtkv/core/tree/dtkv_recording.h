@@ -41,6 +41,10 @@ bool dtkv_recording_may_defer (const struct dtkv_tree *tree, const dtkv_path_t *
 void dtkv_recording_defer (struct dtkv_tree *tree, uint64_t index, const dtkv_path_t *path,
                            const dtkv_range_span_t *span, const dtkv_order_t *values);
 
+// Call this just before the removal of a node that gets another path.
+void dtkv_recording_note_rename (struct dtkv_tree *tree, uint64_t index, const dtkv_path_t *from,
+                                 const dtkv_path_t *to);
+
 // Leave out all events until the next dtkv_recording_take_back, which must come in this entry.
 void dtkv_recording_skip (struct dtkv_tree *tree);
 

@@ -724,6 +724,7 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
 {
     dtkv_directory_t *before = node->parent;
     s_notify (self, DTKV_TREE_REMOVING, change, node, from);
+    dtkv_recording_note_rename (self, change->index, from, to);
     if (dtkv_recording_admit_subtree (self, node, from)) {
         dtkv_tree_record_gone (self, change, node, from->data, from->bytes);
     }

@@ -364,12 +364,6 @@ static int s_mask (void *user, const dt_diff_item_t *item)
         if (before || self->ends_early) {
             document_secrets_recall_key (&self->secrets, shown.path, !after);
         }
-        if (before) {
-            document_secrets_recall_value (&self->secrets, shown.path, *before, !after);
-        }
-        if (after && self->ends_early) {
-            document_secrets_recall_value (&self->secrets, shown.path, *after, false);
-        }
         document_secrets_mask (&self->secrets, shown.path, before, after);
     }
     return self->each (self->user, &shown);

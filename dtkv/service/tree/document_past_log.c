@@ -41,9 +41,6 @@ static bool s_show_write (s_page_t *self, dt_iterator_t *items, dt_version_t wri
             retype = (document_retype_t){0};
         }
         retype.is_shown_on_keys = hides_types && document_is_types (change.path);
-        document_secrets_recall_value (&self->secrets, change.path, change.before.value,
-                                       change.after.kind != DT_STATE_KEY);
-        document_secrets_recall_value (&self->secrets, change.path, change.after.value, false);
         document_secrets_mask_states (&self->secrets, change.path, &change.before, &change.after);
         goes_on = self->each (self->user, &change, retype);
     }
@@ -78,8 +75,7 @@ int document_past_log_page (service_caller_t *caller, dt_bytes_t path, dt_diff_r
         dt_result_free (&result);
         return code ? document_past_refuse (caller) : service_refuse_reply (caller);
     }
-    s_page_t self = {
-        {.lookup.caller = caller, .top = path, .is_log = true}, .each = each, .user = user};
+    s_page_t self = {{.lookup.caller = caller, .top = path}, .each = each, .user = user};
     document_secrets_recall (&self.secrets, range->from_index);
     bool goes_on = true;
     dt_version_t write;

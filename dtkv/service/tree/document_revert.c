@@ -274,8 +274,6 @@ void document_revert_each (const document_revert_t *self,
     for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
         if (step.after.kind == DT_STATE_KEY) {
             document_secrets_recall_key (&secrets, step.path, step.before.kind != DT_STATE_KEY);
-            document_secrets_recall_value (&secrets, step.path, step.after.value,
-                                           step.before.kind != DT_STATE_KEY);
         }
         if (self->options.keeps_values) {
             document_secrets_mask_states (&secrets, step.path, &step.before, &step.after);

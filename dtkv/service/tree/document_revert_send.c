@@ -154,7 +154,7 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
 
 // The marks that the returning keys had when they went, as a map of paths that the caller frees.
 // Directories have a final dot. The types of the target index lack a mark that was set after it.
-// The value is false if a path only counts as secret, as when it was marked under a later name.
+// The value is false if a path only counts as secret, because its marks are not known.
 static json_t *s_find_former_marks (const document_revert_t *self)
 {
     document_secrets_t past = {.lookup.caller = self->caller, .top = self->options.path};
@@ -168,10 +168,6 @@ static json_t *s_find_former_marks (const document_revert_t *self)
         }
         document_secrets_recall (&past, self->options.index);
         document_secrets_recall_key (&past, change->path, change->present.kind != DT_STATE_KEY);
-        if (self->newcomers.count > 0) {
-            document_secrets_recall_value (&past, change->path, change->earlier.value,
-                                           change->present.kind != DT_STATE_KEY);
-        }
         const bool was_secret = past.marked && document_secrets_covers (&past, change->path);
         if (past.is_blind || past.lacks_marks) {
             service_note_at (

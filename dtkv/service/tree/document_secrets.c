@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_diff.h"
+#include "dtkv/client/calls/client_past.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/config/config_cost.h"
 #include "dtkv/config/config_repeats.h"
@@ -24,7 +24,7 @@ void document_secrets_deinit (document_secrets_t *self)
     json_decref (self->watched);
     json_decref (self->unmarked);
     json_decref (self->changed);
-    json_decref (self->values);
+    json_decref (self->renames);
     dt_buffer_deinit (&self->mark);
     for (size_t i = 0; i < json_object_size (self->scouted); i++) {
         dt_result_free (&self->scouts[i].result);
@@ -237,11 +237,16 @@ bool document_is_masked (dt_bytes_t value)
 
 // --- the past ------------------------------------------------------------------------------------
 
+static bool s_affords (document_secrets_t *self, size_t cost)
+{
+    self->cost += cost;
+    self->is_blind |= self->cost > document_retypes_cost_max (self->lookup.caller->room);
+    return !self->is_blind;
+}
+
 static void s_remember (document_secrets_t *self, json_t **map, dt_bytes_t path)
 {
-    self->cost += document_map_get (*map, path) ? 0 : CONFIG_COST_TYPES_NAME + path.bytes;
-    self->is_blind |= self->cost > document_retypes_cost_max (self->lookup.caller->room);
-    if (!self->is_blind) {
+    if (s_affords (self, document_map_get (*map, path) ? 0 : CONFIG_COST_TYPES_NAME + path.bytes)) {
         document_map_set (map, path, json_true ());
     }
 }
@@ -327,13 +332,19 @@ static void s_end_write (document_secrets_t *self)
     dt_buffer_deinit (&name);
 }
 
-static void s_assume_secret (document_secrets_t *self, dt_bytes_t path)
+void document_secrets_assume (document_secrets_t *self, dt_bytes_t path, bool is_certain)
 {
-    if (!self->is_blind && !document_map_get (self->marked, path)) {
+    if (!self->is_blind && !json_is_true (document_map_get (self->marked, path))) {
         s_remember (self, &self->marked, path);
-        document_map_set (&self->marked, path, json_false ()); // No mark was seen at this path.
+        document_map_set (&self->marked, path, json_boolean (is_certain));
     }
     s_remember (self, &self->removed, path);
+}
+
+bool document_secrets_is_certain (const document_secrets_t *self)
+{
+    const dt_bytes_t mark = dt_bytes (self->mark.data, self->mark.bytes);
+    return !self->is_blind && !json_is_false (document_map_get (self->marked, mark));
 }
 
 // Note the marks that the `%types` keys of a directory had at an index. False if they are not known.
@@ -377,7 +388,7 @@ static void s_note_removed_top (document_secrets_t *self, const dt_version_t *ve
     document_secrets_recall_at (self, self->top, version->index - 1);
     if (version->before.kind == DT_STATE_KEY && !are_kept_beside &&
         !s_note_parts_at (self, document_prefix (self->top), version->index - 1)) {
-        s_assume_secret (self, self->top);
+        document_secrets_assume (self, self->top, false);
     }
 }
 
@@ -385,10 +396,10 @@ static void s_note_removed_top (document_secrets_t *self, const dt_version_t *ve
 static void s_note_rename (document_secrets_t *self, const dt_version_t *version)
 {
     if (document_secrets_has (self, version->path)) {
-        s_assume_secret (self, version->moved_from);
+        document_secrets_assume (self, version->moved_from, document_secrets_is_certain (self));
     } else if (!s_has_above (self->marked, version->path, 0) &&
                document_secrets_has (self, version->moved_from)) {
-        s_assume_secret (self, version->path); // The node has not carried the mark.
+        document_secrets_assume (self, version->path, false); // The node has not carried the mark.
     }
 }
 
@@ -504,6 +515,16 @@ typedef struct {
     bool is_malformed;
 } s_asking_t;
 
+static void s_take_rename (document_secrets_t *self, const dt_diff_item_t *item)
+{
+    const dt_bytes_t to = item->before.value;
+    if (s_affords (self, 3 * (size_t) CONFIG_COST_TYPES_NAME + item->path.bytes + to.bytes)) {
+        json_t *sources = json_incref (document_map_get (self->renames, to));
+        document_map_set (&sources, item->path, json_boolean (item->has_after));
+        document_map_set (&self->renames, to, sources);
+    }
+}
+
 static void s_take_marks (void *user, const dt_result_t *reply)
 {
     s_asking_t *self = user;
@@ -511,7 +532,11 @@ static void s_take_marks (void *user, const dt_result_t *reply)
     self->has_reply = true;
     self->is_malformed |= !dt_result_diff (reply, &items, NULL);
     for (dt_diff_item_t item; !self->is_malformed && dt_diff_item_next (&items, &item);) {
-        s_note_part (self->secrets, item.path, item.before.value, item.before.value);
+        if (document_is_types (item.path)) {
+            s_note_part (self->secrets, item.path, item.before.value, item.before.value);
+        } else {
+            s_take_rename (self->secrets, &item);
+        }
     }
     self->is_malformed |= items.malformed;
 }
@@ -532,18 +557,19 @@ static void s_leave_out (void *user, dt_bytes_t path, int code, dt_bytes_t why)
     dt_buffer_deinit (&buffer);
 }
 
-// Pass each reply of a diff from the start of the view to `take`. False if it is not complete.
-static bool s_ask (document_secrets_t *self, dt_bytes_t path, uint32_t flags,
-                   void (*take) (void *asking, const dt_result_t *reply))
+// Note all marks since an index, and if that is marked also the renames. Unlike a watch, this reaches the
+// groups that no longer have the path. False if they are not known.
+static bool s_ask_for_marks (document_secrets_t *self, dt_bytes_t path, uint64_t since)
 {
     service_caller_t *caller = self->lookup.caller;
     s_asking_t asking = {.secrets = self};
-    const client_diff_hooks_t hooks = {s_no_margin, s_leave_out, &asking, .take_reply = take};
-    dt_diff_range_t range = {.from_index = self->since};
+    const client_diff_hooks_t hooks = {s_no_margin, s_leave_out, &asking,
+                                       .take_reply = s_take_marks};
+    dt_diff_range_t range = {.from_index = since};
     dt_result_t *result = NULL;
     bool is_known;
     do {
-        const dt_call_options_t options = caller->options (caller, flags);
+        const dt_call_options_t options = caller->options (caller, DT_PREVIOUS | DT_NO_VALUES);
         dt_result_t *previous = result;
         dt_iterator_t items;
         is_known = client_diff (caller->client, path, &range, &options, &hooks, &result) == 0 &&
@@ -555,13 +581,6 @@ static bool s_ask (document_secrets_t *self, dt_bytes_t path, uint32_t flags,
     return is_known;
 }
 
-// Note all marks since the start of the view. Unlike a watch, this reaches the groups that no longer have
-// the path. False if they are not known.
-static bool s_ask_for_marks (document_secrets_t *self, dt_bytes_t path)
-{
-    return s_ask (self, path, DT_PREVIOUS | DT_NO_VALUES, s_take_marks);
-}
-
 // For a key whose removal neither the kept versions nor a watch have shown.
 static void s_note_unseen_removal (document_secrets_t *self, dt_bytes_t path)
 {
@@ -571,13 +590,13 @@ static void s_note_unseen_removal (document_secrets_t *self, dt_bytes_t path)
         const bool is_needed =
             !is_types || document_prefix (asked).bytes == document_prefix (path).bytes;
         if (is_types || asked.bytes == self->top.bytes) {
-            self->lacks_marks |= !s_ask_for_marks (self, asked) && is_needed;
+            self->lacks_marks |= !s_ask_for_marks (self, asked, self->since) && is_needed;
         }
     }
     self->has_asked = true;
     s_remember (self, &self->removed, path);
     if (self->lacks_marks) {
-        s_assume_secret (self, path);
+        document_secrets_assume (self, path, false);
     }
 }
 
@@ -607,47 +626,6 @@ void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, boo
     }
     if (is_gone && !document_map_get (self->removed, path)) {
         s_note_unseen_removal (self, path);
-    }
-}
-
-static void s_note_value (document_secrets_t *self, dt_bytes_t path, dt_bytes_t value)
-{
-    if (value.bytes > 0 && document_secrets_has (self, path)) {
-        const uint64_t hash = dt_hash64 (value.data, value.bytes, 0);
-        s_remember (self, &self->values, dt_bytes (&hash, sizeof hash));
-    }
-}
-
-static void s_take_values (void *user, const dt_result_t *reply)
-{
-    s_asking_t *asking = user;
-    document_secrets_t *self = asking->secrets;
-    dt_iterator_t items = {0};
-    asking->has_reply = dt_result_diff (reply, &items, NULL);
-    for (dt_version_t write; self->is_log && dt_version_next (&items, &write);) {
-        s_note_value (self, write.path, write.after.value);
-    }
-    for (dt_diff_item_t item; !self->is_log && dt_diff_item_next (&items, &item);) {
-        s_note_value (self, item.path, item.after.value);
-    }
-}
-
-void document_secrets_recall_value (document_secrets_t *self, dt_bytes_t path, dt_bytes_t value,
-                                    bool is_gone)
-{
-    enum { SHORT_BYTES = 5 }; // As in `false`, or in a port number.
-    if (!self->scouts || value.bytes <= (is_gone ? 0 : SHORT_BYTES) || document_is_types (path) ||
-        (!protocol_past_is_marked (self->since) && s_is_kept (self))) {
-        return;
-    }
-    if (!self->has_values) {
-        self->has_values = true;
-        (void) s_ask (self, self->top, self->is_log ? DT_PREVIOUS : 0, s_take_values);
-    }
-    const uint64_t hash = dt_hash64 (value.data, value.bytes, 0);
-    if (document_map_get (self->values, dt_bytes (&hash, sizeof hash)) &&
-        !document_secrets_has (self, path)) {
-        s_assume_secret (self, path);
     }
 }
 
@@ -704,30 +682,30 @@ static void s_begin (document_secrets_t *self)
 // placed in a group above that of the view, so of those only the present marks count then.
 static void s_ask_retained_past (document_secrets_t *self)
 {
-    for (size_t i = 0; !self->has_asked && i < json_object_size (self->scouted); i++) {
+    for (size_t i = 0; i < json_object_size (self->scouted); i++) {
         const dt_bytes_t path = self->scouts[i].path;
         const bool is_placed = protocol_past_time_ms (self->since) != 0 ||
                                json_is_true (document_map_get (self->scouted, path));
         if (is_placed && (document_is_types (path) || path.bytes == self->top.bytes)) {
-            self->is_blind |= !s_ask_for_marks (self, path);
+            self->is_blind |= !s_ask_for_marks (self, path, self->since);
         }
     }
     self->has_asked = true;
 }
 
-void document_secrets_recall (document_secrets_t *self, uint64_t since)
+// A view from a plain index has only what the history has, so that limits what a replay may be needed for.
+static void s_ask_for_renames (document_secrets_t *self)
 {
-    if (self->lookup.caller->reveals) {
-        return;
+    service_caller_t *caller = self->lookup.caller;
+    const dt_call_options_t options = caller->options (caller, DT_NO_VALUES);
+    if (self->since != 0 && !s_is_kept (self) &&
+        dt_client_get_at (caller->client, self->top, self->since, &options, NULL) != DT_COMPACTED) {
+        (void) s_ask_for_marks (self, self->top, client_past_mark (self->since));
     }
-    if (!self->scouts) {
-        s_begin (self);
-        self->since = since;
-    }
-    if (protocol_past_is_marked (self->since)) {
-        s_ask_retained_past (self);
-        return;
-    }
+}
+
+static void s_scout (document_secrets_t *self, uint64_t since, bool is_first)
+{
     const size_t count = json_object_size (self->scouted);
     for (document_log_t *scout = self->scouts; scout < self->scouts + count; scout++) {
         // A key's page may reach far back, and the marks beside it must be known by then.
@@ -740,13 +718,35 @@ void document_secrets_recall (document_secrets_t *self, uint64_t since)
         }
         s_end_write (self);
     }
-    for (size_t i = 0; i < count && !s_is_kept (self) && !self->has_watched; i++) {
+    for (size_t i = 0; i < count && !s_is_kept (self) && is_first; i++) {
         const dt_bytes_t path = self->scouts[i].path;
         if (json_is_true (document_map_get (self->scouted, path))) {
             s_read_history (self, path, 0, since, s_find (self->lookup.caller, path).index);
         }
     }
-    self->has_watched = true;
+    if (is_first) {
+        s_ask_for_renames (self);
+    }
+}
+
+void document_secrets_recall (document_secrets_t *self, uint64_t since)
+{
+    if (self->lookup.caller->reveals) {
+        return;
+    }
+    const bool is_first = !self->scouts;
+    if (is_first) {
+        s_begin (self);
+        self->since = since;
+    }
+    if (!protocol_past_is_marked (self->since)) {
+        s_scout (self, since, is_first);
+    } else if (is_first) {
+        s_ask_retained_past (self);
+    }
+    if (is_first) {
+        document_secrets_follow_renames (self);
+    }
 }
 
 bool document_secrets_had (document_secrets_t *self, dt_bytes_t path, uint64_t index)

@@ -4,7 +4,6 @@
 // list. In a view of the past it is also secret if it had the mark when it was removed or replaced, or if
 // it was renamed to or from a secret path. If no node says whether a path is secret, it counts as one.
 // In a view of the retained past (protocol_past.h), a path is secret if it has had the mark at any time since.
-// Only kept versions record renames. Without them, a former name is recognized by its value.
 
 #ifndef DOCUMENT_SECRETS_H
 #define DOCUMENT_SECRETS_H
@@ -27,10 +26,9 @@ typedef struct {
     uint64_t index;  // Of that write.
     document_log_t *scouts; // Owned. They read ahead of the view. The last one has `top`.
     json_t *scouted;        // Owned: their paths, each with whether it is in the group of `top`.
-    json_t *values;         // Owned: hashes of the values that secret keys have got since.
-    bool has_values;        // They have been read.
-    bool is_log;            // The view shows each write of the retained past. The caller sets this.
-    bool has_watched;
+    json_t *
+        renames; // Owned: for each new name, its former ones, each with whether the new one exists.
+    unsigned depth;              // How many views have led to this one, by following renames.
     uint64_t since;              // The index at which the view begins.
     bool has_asked, lacks_marks; // The groups were asked for the marks since then; and did not say.
     bool is_key;                 // `top` is not a directory now.
@@ -72,11 +70,6 @@ void document_secrets_recall (document_secrets_t *self, uint64_t since);
 // own. A key that `is_gone` counts as secret if its marks cannot be found.
 void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, bool is_gone);
 
-// Likewise, with a value that is shown. The key counts as secret from now on if a secret key in the view has
-// got that value since. A short value may be the same by chance, so it counts only if the key `is_gone`.
-void document_secrets_recall_value (document_secrets_t *self, dt_bytes_t path, dt_bytes_t value,
-                                    bool is_gone);
-
 // For showing a watch, whose keys may be gone by now: learn from the changes of one event, and which
 // marks a path had at an index.
 void document_secrets_recall_event (document_secrets_t *self, dt_iterator_t changes);
@@ -90,6 +83,14 @@ void document_secrets_mask (document_secrets_t *self, dt_bytes_t path, dt_bytes_
 // The same for two states.
 void document_secrets_mask_states (document_secrets_t *self, dt_bytes_t path, dt_state_t *one,
                                    dt_state_t *other);
+
+// For the files of this class. A path counts as secret from now on. It `is_certain` if the same value was
+// seen with a mark, and the second function tells that about the last path that was found to be secret.
+void document_secrets_assume (document_secrets_t *self, dt_bytes_t path, bool is_certain);
+bool document_secrets_is_certain (const document_secrets_t *self);
+
+// Likewise: assume the former names of secrets, once `renames` is complete.
+void document_secrets_follow_renames (document_secrets_t *self);
 
 // Whether a value is the mask, and not a stored value that reads the same.
 bool document_is_masked (dt_bytes_t value);

@@ -106,6 +106,7 @@ static int s_depart (dtkv_context_t *context, const dtkv_request_t *request)
         if (s_is_refusal (code)) {
             return dtkv_reply_nil (context, DTKV_SUCCESS);
         }
+        dtkv_recording_note_rename (context->tree, context->change.index, from, to);
     }
     context->tested = NULL; // A move loses no key.
     return code ? dtkv_reply_nil (context, code)
