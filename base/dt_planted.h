@@ -312,6 +312,9 @@
     X (MOMENT_SPLITS_TRANSACTION, "moment-splits-transaction",                                     \
        "a restore to a moment keeps a decision without the parts that were prepared for it")       \
     X (MOMENT_SPLITS_MOVE, "moment-splits-move", "a restore to a moment keeps half of a move")     \
+    X (PAST_CUT_LATE, "past-cut-late", "a read of the past has the first write after its time")    \
+    X (PAST_CUT_GUESSED, "past-cut-guessed",                                                       \
+       "a read of the past trusts the time of a write although the clock was set back")            \
     X (CROSS_READS_UNCLAIMED, "cross-reads-unclaimed",                                             \
        "conditions and reads ignore the holds of transactions across groups")                      \
     X (CROSS_READ_UNCHECKED, "cross-read-unchecked",                                               \

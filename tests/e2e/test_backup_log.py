@@ -188,6 +188,32 @@ def test_the_log_goes_on_after_a_group_is_removed(workspace):
     check("gap: no moment" in ctl_offline(workspace, "backup", "verify", str(folder)).text, "gap")
 
 
+def test_entries_that_have_gone_before_they_were_shipped_cause_a_new_backup(workspace):
+    def erase():
+        node.ctl("forget", "--versions", "shop.k", "--yes")
+
+    def compact():
+        for _ in range(20):
+            node.ctl("put", "shop.large", "-", stdin=b"L" * 900000)
+            node.ctl("snapshot", "take")
+
+    node, folder = shipping_node(workspace)
+    for lose, past_age in (erase, "1d"), (compact, "0"):
+        before = put_and_ship(node, "before")
+        node.restart(backup_log_every="0", past_age=past_age, segment_size="1MiB")
+        node.ctl("put", "shop.k", "unshipped")
+        between = moment_now()
+        node.ctl("put", "shop.k", lose.__name__)
+        lose()
+        start = len(node.log())
+        node.restart(backup_log_every="100ms")
+        node.wait_log("(?s)a new backup is needed.* is complete", start)
+        await_shipped(node)
+        check_equal(restored_value(workspace, folder), lose.__name__)
+        check_equal(restored_value(workspace, folder, "--until", before), "before")
+        check("moment after it" in refusal(workspace, folder, "--until", between, code=1), "a gap")
+
+
 def test_the_log_gives_way_before_it_fills_the_disk(workspace):
     disk = workspace.directory("backups")
     lib.mount_small(disk, 20)

@@ -109,6 +109,18 @@ def test_a_moment_in_the_middle_of_a_move_becomes_the_one_before_its_switch(work
         raise lib.Skipped("the switch took less than a millisecond")
 
 
+def test_a_revival_causes_a_new_backup(workspace):
+    cluster, folder = shipping_cluster(workspace)
+    node = cluster.nodes[1]
+    for number in 2, 3:
+        cluster.nodes[number].kill()
+    node.ctl("-t", "30s", "group", "revive", "--all", "--yes")
+    node.ctl("-t", "30s", "put", "bank.west.k", "revived")
+    node.wait_log("(?s)a new backup is needed.* is complete", wait_s=60)
+    await_shipped(node)
+    check_equal(restored_node(workspace, folder)[0].ctl("get", "bank.west.k").text, "revived")
+
+
 def test_shipping_that_falls_behind_raises_an_alarm(workspace):
     cluster, folder = shipping_cluster(workspace)
     node = cluster.nodes[1]

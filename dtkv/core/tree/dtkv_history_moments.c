@@ -1,5 +1,6 @@
 #include "dtkv/core/tree/dtkv_history_moments.h"
 
+#include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -112,6 +113,9 @@ static s_entry_t s_read_back (const dtkv_moments_t *self, uint64_t *position)
 
 static protocol_period_t s_period (const dtkv_moments_t *self, dtkv_dated_t entry)
 {
+    if (dt_planted (DT_PLANTED_PAST_CUT_GUESSED)) {
+        return (protocol_period_t){.earliest_ms = entry.wall_ms, .latest_ms = entry.wall_ms};
+    }
     return dtkv_setbacks_period (self->setbacks, entry, self->now_ms);
 }
 
@@ -314,7 +318,7 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
     if (!is_reached && !s_opens_before (self, moment)) {
         return DTKV_MOMENT_LOST;
     }
-    *index = touched ? touched - 1 : found;
+    *index = touched ? touched - !dt_planted (DT_PLANTED_PAST_CUT_LATE) : found;
     if (doubt != UINT64_MAX) {
         return DTKV_MOMENT_UNCERTAIN;
     }
