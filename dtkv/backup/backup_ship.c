@@ -57,7 +57,7 @@ void backup_ship_close (backup_ship_t *self)
     dt_buffer_deinit (&self->catalog);
     self->groups = NULL;
     self->groups_count = 0;
-    self->is_open = false;
+    self->is_open = self->is_revived = false;
 }
 
 static bool s_has_recipients (const backup_ship_t *self, const backup_manifest_t *base)
@@ -225,8 +225,11 @@ static int s_write_piece (s_round_t *self, bool completes)
 
 // --- one group -----------------------------------------------------------------------------------
 
-static int s_refuse_history (backup_why_t *why)
+// `term` is what a member has in the place of the group's.
+static int s_refuse_history (s_round_t *self, const s_group_t *group, uint64_t term,
+                             backup_why_t *why)
 {
+    self->ship->is_revived |= raft_term_revival (term) > group->revival;
     return backup_why (why, DT_ERR_GAP, "the group has been revived or replaced");
 }
 
@@ -240,7 +243,7 @@ static int s_take_entries (s_round_t *self, s_group_t *group, msgpack_slice_t pi
     size_t left = partial->bytes, taken = 0;
     for (log_entry_t entry; log_entry_decode (&place, &left, &entry);) {
         if (group->index > 0 && raft_term_revival (entry.term) != group->revival) {
-            return s_refuse_history (why);
+            return s_refuse_history (self, group, entry.term, why);
         }
         dt_buffer_append (&self->entries, partial->data + taken, partial->bytes - left - taken);
         taken = partial->bytes - left;
@@ -277,7 +280,7 @@ static int s_read_page (s_round_t *self, s_group_t *group, uint64_t *last_index,
     if (rc == 0 && cursor.rc != 0) {
         rc = backup_why (why, DT_ERR_MALFORMED, "its answer cannot be read");
     } else if (rc == 0 && (last < group->index || (term != 0 && is_other_term))) {
-        rc = s_refuse_history (why);
+        rc = s_refuse_history (self, group, term, why);
     }
     *last_index = *last_index == UINT64_MAX ? last : *last_index;
     *is_empty = piece.bytes == 0;
@@ -309,7 +312,7 @@ static int s_read_replica (s_round_t *self, s_group_t *group, backup_why_t *why)
 
 static bool s_is_final (const s_round_t *self, int rc)
 {
-    return rc == DT_ERR_INTERRUPTED || !self->ship->is_open;
+    return rc == DT_ERR_INTERRUPTED || !self->ship->is_open || self->ship->is_revived;
 }
 
 // DT_ERR_GAP if a member lacks the entries, and no other has given them.

@@ -22,13 +22,14 @@ typedef struct {
     size_t recipients_count;
     uint32_t sessions_max; // As in backup_piece_t.
 
-    bool is_open;                     // The rest agrees with the files.
-    char path[PATH_MAX];              // Of the log's directory.
-    uint64_t cluster_id, base_ms;     // As in backup_piece_t.
-    uint64_t count;                   // Of the pieces.
-    bool is_last_empty;               // The last piece has no sections.
-    uint64_t reach_ms;                // When the last complete round began; 0 before the first.
-    uint64_t written_bytes;           // Of all sections that were ever written by this object.
+    bool is_open;                 // The rest agrees with the files.
+    bool is_revived;              // A group has been revived, so no member can continue its log.
+    char path[PATH_MAX];          // Of the log's directory.
+    uint64_t cluster_id, base_ms; // As in backup_piece_t.
+    uint64_t count;               // Of the pieces.
+    bool is_last_empty;           // The last piece has no sections.
+    uint64_t reach_ms;            // When the last complete round began; 0 before the first.
+    uint64_t written_bytes;       // Of all sections that were ever written by this object.
     struct backup_ship_group *groups; // Owned, and ordered by id.
     size_t groups_count;
     dt_buffer_t catalog; // As it was last written; empty if that is not known.

@@ -63,7 +63,7 @@ static void s_note_progress (backup_shipper_t *self, int64_t since_ms)
 static void s_note_failure (backup_shipper_t *self, int rc, const backup_why_t *why)
 {
     const dt_env_t *env = self->options->env;
-    self->needs_base = self->gaps > QUIET_FAILURES;
+    self->needs_base = self->gaps > QUIET_FAILURES || self->ship.is_revived;
     const bool is_lasting = ++self->failures > QUIET_FAILURES || backup_shipper_is_behind (self);
     if (self->needs_base) {
         dt_log_warn (
