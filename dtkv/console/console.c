@@ -15,6 +15,7 @@
 enum {
     STRANGERS_MIN = 256,
     SILENCE_S = 30,
+    IDLE_S = 1800, // Longer than clients keep a connection: Go 90 seconds, and Java 20 minutes.
     HEAD_BYTES_MAX = 64 * 1024, // the longest name, with each byte as %NN, would take 96 KiB
 };
 
@@ -81,7 +82,7 @@ static const console_route_t *s_check_route (console_call_t *call)
     }
     if (!service_path_read (&call->path, rest, &call->directory)) {
         console_refuse (call, 400, DT_INVALID_KEY,
-                        "the path has invalid percent-encoding; write a percent sign as %%25");
+                        "the path has invalid percent-encoding; " SERVICE_PATH_ADVICE);
         return NULL;
     }
     call->run.route = route;
@@ -122,6 +123,19 @@ static void s_answer_page (console_call_t *call)
 }
 
 // --- requests ------------------------------------------------------------------------------------
+
+static void s_explain (http_answer_t *answer, const char *text)
+{
+    const bool is_busy = answer->status == 503;
+    const bool is_long = answer->status == 414 || answer->status == 431;
+    answer->type = "application/json";
+    console_json_append (&answer->body, console_json_error (is_busy   ? DT_BUSY
+                                                            : is_long ? DT_TOO_BIG
+                                                                      : DT_INVALID,
+                                                            is_busy ? DT_REASON_OVER_SHARE : 0,
+                                                            DT_OUTCOME_NOT_DONE, dt_text (text)));
+    dt_buffer_append (&answer->body, "\n", 1);
+}
 
 // What follows the prefix in a URL, or the whole URL if a proxy has removed the prefix already.
 static const char *s_skip_prefix (const char *target, const char *prefix)
@@ -242,6 +256,8 @@ int console_start (console_t **self_p, const console_options_t *options, const d
                                                       .accounts = options->accounts,
                                                       .strangers_min = STRANGERS_MIN,
                                                       .silence_s = SILENCE_S,
+                                                      .idle_s = IDLE_S,
+                                                      .explain = s_explain,
                                                       .head_bytes_max = HEAD_BYTES_MAX,
                                                       .body_bytes_max = CONSOLE_BODY_BYTES_MAX,
                                                       .handler = s_on_request,

@@ -152,7 +152,7 @@ bool service_json_path (const json_t *object, const char *name, dt_buffer_t *pat
     }
     (void) service_json_fail (problem,
                               "%s must be a percent-encoded path such as \"app/db\", without a "
-                              "slash at the end, or a list of names",
+                              "slash at the end, or a list of names; " SERVICE_PATH_ADVICE,
                               name);
     problem->code = DT_INVALID_KEY;
     return false;
@@ -271,6 +271,25 @@ bool service_path_decode (dt_buffer_t *out, const char *text)
     return s_decode (out, text, strlen (text), '%', '/');
 }
 
+// A name that has not been escaped would lead to a twin of the key that the libraries use.
+static bool s_decode_path (dt_buffer_t *path, const char *text, size_t bytes)
+{
+    const size_t start = path->bytes, mark_bytes = strlen (SERVICE_PATH_STRAY);
+    size_t marks = 0, strays = 0;
+    bool is_valid = true;
+    for (const char *mark; (mark = memmem (text, bytes, SERVICE_PATH_STRAY, mark_bytes)); marks++) {
+        is_valid &= s_decode (path, text, (size_t) (mark - text), '%', '.');
+        dt_buffer_append (path, "%", 1);
+        bytes -= (size_t) (mark - text) + mark_bytes;
+        text = mark + mark_bytes;
+    }
+    is_valid &= s_decode (path, text, bytes, '%', '.');
+    for (size_t at = start; at < path->bytes; at++) {
+        strays += protocol_name_is_stray (path->data, path->bytes, at);
+    }
+    return is_valid && strays == marks;
+}
+
 // The length of SERVICE_PATH_ENCODED at the start of a text, or 0. Some clients encode all punctuation.
 static size_t s_mark_bytes (const char *text)
 {
@@ -286,13 +305,13 @@ bool service_path_read (dt_buffer_t *path, const char *text, bool *directory)
     const size_t mark = s_mark_bytes (text);
     const size_t end = bytes - (bytes > 0 && *directory);
     if (mark == 0) {
-        return s_decode (path, text, end, '%', '.');
+        return s_decode_path (path, text, end);
     }
     const size_t own = strcspn (text, "/"); // A queue's name may follow in the usual form.
     dt_buffer_t once = {0};
     const bool is_valid = s_decode (&once, text + mark, own - mark, '%', '.') && once.bytes > 0 &&
                           s_decode (path, (const char *) once.data, once.bytes, '~', '/') &&
-                          s_decode (path, text + own, end - own, '%', '.');
+                          s_decode_path (path, text + own, end - own);
     dt_buffer_deinit (&once);
     return is_valid;
 }

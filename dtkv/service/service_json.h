@@ -83,4 +83,9 @@ bool service_path_read (dt_buffer_t *path, const char *text, bool *directory);
 // same whether or not a client has percent-encoded it. No path begins with a dot.
 #define SERVICE_PATH_ENCODED ".-"
 
+// In a URL, a `%` of a path that begins no escape (protocol_name.h). It is refused without the semicolon.
+#define SERVICE_PATH_STRAY "%25;"
+// For a format of printf.
+#define SERVICE_PATH_ADVICE "write a name's percent sign as %%2525, and its dot as %%252E"
+
 #endif // SERVICE_JSON_H

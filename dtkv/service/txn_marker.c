@@ -6,9 +6,10 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/client/dt_client_lock.h"
+#include "transport/protocol/protocol.h"
 
-// The sequence number, the digest, and the mark. All values have this length, so a client that has its
-// marker can go on when its quota is full.
+// The sequence number, the digest, and the mark. Without results, all values have this length, so a client
+// that has its marker can go on when its quota is full.
 static const char s_form[] =
     "99999999999999999999 ffffffffffffffffffffffffffffffff k 999 999 99999";
 enum { SEQUENCE_DIGITS = 20, DIGEST_AT = 21, KIND_AT = DIGEST_AT + TXN_DIGEST_DIGITS + 1 };
@@ -46,6 +47,25 @@ static void s_put (const txn_marker_t *self, const s_value_t *value, dt_txn_t *t
     dt_txn_put_temp (txn, s_path (self), dt_text (value->text), self->ttl_ms, DT_PARENTS);
 }
 
+#define TOKEN_MODULUS UINT64_C (100000000000)
+
+txn_mark_t txn_mark_of_token (uint64_t token)
+{
+    const uint64_t digits = token % (TOKEN_MODULUS - 1) + 1;
+    return (txn_mark_t){TXN_MARK_DONE, (int) (digits / 100000000), (int) (digits / 100000 % 1000),
+                        (int) (digits % 100000)};
+}
+
+uint64_t txn_mark_token (txn_mark_t mark, uint64_t later_index)
+{
+    const uint64_t digits =
+        (uint64_t) mark.status * 100000000 + (uint64_t) mark.code * 100000 + (uint64_t) mark.reason;
+    if (mark.kind != TXN_MARK_DONE || digits == 0 || digits - 1 > later_index) {
+        return 0;
+    }
+    return later_index - (later_index - (digits - 1)) % (TOKEN_MODULUS - 1);
+}
+
 void txn_marker_guard (const txn_marker_t *self, txn_mark_kind_t kind, dt_txn_t *txn)
 {
     if (!self) {
@@ -55,7 +75,8 @@ void txn_marker_guard (const txn_marker_t *self, txn_mark_kind_t kind, dt_txn_t 
     dt_txn_t *guard = s_if_used (self, &value);
     dt_txn_update_ttl (guard, s_path (self), 0); // This always fails: a marker has no owner.
     dt_txn_else (guard);
-    s_put (self, &value, guard);
+    dt_txn_put_temp (guard, s_path (self), dt_text (value.text), self->ttl_ms,
+                     DT_PARENTS | (self->keeps_results ? PROTOCOL_FLAG_WITH_RESULTS : 0U));
     dt_txn_nested (txn, guard);
     dt_txn_destroy (&guard);
 }
@@ -83,11 +104,34 @@ dt_txn_t *txn_marker_end (const txn_marker_t *self, const txn_mark_t *mark)
     return txn;
 }
 
+dt_txn_t *txn_marker_replace (const txn_marker_t *self, txn_mark_t old, txn_mark_t mark,
+                              dt_bytes_t results)
+{
+    const s_value_t before = s_value (self, old), after = s_value (self, mark);
+    dt_buffer_t value = {0};
+    dt_buffer_append (&value, after.text, strlen (after.text));
+    dt_buffer_append (&value, results.data, results.bytes);
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_if_value (txn, s_path (self), dt_text (before.text));
+    dt_txn_put_temp (txn, s_path (self), dt_bytes (value.data, value.bytes), self->ttl_ms, 0);
+    dt_buffer_deinit (&value);
+    return txn;
+}
+
+// Results begin as an array of two does in msgpack.
+dt_bytes_t txn_marker_results (dt_bytes_t value)
+{
+    const size_t own = sizeof s_form - 1;
+    const uint8_t *data = value.data;
+    return value.bytes > own && data[own] == 0x92 ? dt_bytes (data + own, value.bytes - own)
+                                                  : dt_bytes (NULL, 0);
+}
+
 dt_txn_t *txn_marker_void (dt_bytes_t path, dt_bytes_t value)
 {
     s_value_t voided = {0};
     dt_assert (txn_marker_is_value (value));
-    memcpy (voided.text, value.data, value.bytes);
+    memcpy (voided.text, value.data, value.bytes - txn_marker_results (value).bytes);
     memset (voided.text + (value.bytes > TXN_DIGEST_DIGITS ? DIGEST_AT : 0), '0',
             TXN_DIGEST_DIGITS);
     dt_txn_t *txn = dt_txn_new ();
@@ -111,6 +155,7 @@ static bool s_fits (dt_bytes_t value, const char *form, size_t bytes)
 
 txn_number_t txn_marker_read (const txn_marker_t *self, dt_bytes_t value, txn_mark_t *mark)
 {
+    value.bytes -= txn_marker_results (value).bytes;
     if (!s_fits (value, s_form, sizeof s_form - 1)) {
         return TXN_NOT_A_MARKER;
     }
@@ -136,6 +181,7 @@ txn_number_t txn_marker_read (const txn_marker_t *self, dt_bytes_t value, txn_ma
 
 bool txn_marker_is_value (dt_bytes_t value)
 {
+    value.bytes -= txn_marker_results (value).bytes;
     return s_fits (value, s_form, sizeof s_form - 1) ||
            s_fits (value, s_form + DIGEST_AT, TXN_DIGEST_DIGITS);
 }

@@ -3,6 +3,7 @@
 //
 // The marker holds the client's last sequence number, a digest of that request, and its outcome.
 // The number comes first and is padded, so the store compares numbers by comparing values.
+// From feature level 13 on, the results of its transaction may follow, as the body of a reply.
 
 #ifndef TXN_MARKER_H
 #define TXN_MARKER_H
@@ -18,6 +19,8 @@ typedef struct txn_marker {
     uint64_t sequence;
     uint64_t ttl_ms;
     char digest[TXN_DIGEST_DIGITS + 1];
+    bool
+        keeps_results; // For txn_marker_guard, which must then be the last operation of its branch.
 } txn_marker_t;
 
 // These letters are stored.
@@ -29,11 +32,16 @@ typedef enum {
     TXN_MARK_BEGUN = 'b', // A write that cannot be part of a transaction may be under way.
 } txn_mark_kind_t;
 
-// The outcome of a request. Only a refusal has the numbers.
+// The outcome of a request. Only a refusal has the numbers, and a take keeps its token in them.
 typedef struct {
     txn_mark_kind_t kind;
     int status, code, reason;
 } txn_mark_t;
+
+// The numbers have space for the last digits of a token. The second function finds the others, from an index
+// that the token's group has reached since. It returns 0 if the mark has no token.
+txn_mark_t txn_mark_of_token (uint64_t token);
+uint64_t txn_mark_token (txn_mark_t mark, uint64_t later_index);
 
 // Add an operation that writes the mark, or makes the whole transaction fail if the number has been
 // used or passed. Nothing is added if `self` is NULL.
@@ -46,6 +54,10 @@ void txn_marker_guard (const txn_marker_t *self, txn_mark_kind_t kind, dt_txn_t 
 dt_txn_t *txn_marker_seal (const txn_marker_t *self, txn_mark_t mark);
 // Replace this request's TXN_MARK_BEGUN. If `mark` is NULL, its number becomes free again.
 dt_txn_t *txn_marker_end (const txn_marker_t *self, const txn_mark_t *mark);
+
+// Replace this request's mark, if the marker still has it, by another one and the results of the request.
+dt_txn_t *txn_marker_replace (const txn_marker_t *self, txn_mark_t old, txn_mark_t mark,
+                              dt_bytes_t results);
 
 // If the marker, with or without a number, still has this value, make it match no request. It keeps its
 // number and its expiry.
@@ -60,6 +72,9 @@ typedef enum {
 
 // What a marker's value means for this request.
 txn_number_t txn_marker_read (const txn_marker_t *self, dt_bytes_t value, txn_mark_t *mark);
+
+// The results in the value of a numbered marker. They may be empty.
+dt_bytes_t txn_marker_results (dt_bytes_t value);
 
 // Whether a temporary key's value is that of a marker, with or without a number.
 bool txn_marker_is_value (dt_bytes_t value);

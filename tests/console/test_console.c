@@ -77,7 +77,9 @@ START_TEST (if_match_wants_a_key_as_it_was)
     ck_assert_int_eq (s_judge ("*", NULL, 17, false), CONSOLE_HOLDS);
     ck_assert_int_eq (s_judge ("\"17\"", NULL, 18, false), CONSOLE_FAILS);
     ck_assert_int_eq (s_judge ("\"1\"", NULL, 17, false), CONSOLE_FAILS);
-    ck_assert_int_eq (s_judge ("W/\"17\"", NULL, 17, false), CONSOLE_FAILS);
+    ck_assert_int_eq (s_judge ("W/\"17\"", NULL, 17, false), CONSOLE_HOLDS);
+    ck_assert_int_eq (s_judge ("\"17-gzip\"", NULL, 17, false), CONSOLE_HOLDS);
+    ck_assert_int_eq (s_judge ("W/\"16\", \"17-other\"", NULL, 17, false), CONSOLE_FAILS);
     ck_assert_int_eq (s_judge ("16, 17", NULL, 17, false), CONSOLE_HOLDS);
     ck_assert_int_eq (s_judge ("1, 170, 17.5", NULL, 17, false), CONSOLE_FAILS);
     ck_assert_int_eq (s_judge ("\"17", NULL, 17, false), CONSOLE_FAILS);

@@ -169,6 +169,15 @@ def tour_locks(call: Client, _node: lib.Node) -> None:
     call("useLock", 409, acquire, path="app.leader")
     call("useLock", 204, {"do": "release", **held}, path="app.leader")
     call("useLock", 409, {"do": "renew", **held}, path="app.leader")
+    session = call("openSession", 201, {"do": "open", "ttl_ms": HOUR_MS})["session"]
+    call("renewSession", 200, {"do": "renew"}, session=session)
+    call("putKey", 201, b"up", path="app.alive", session=session)
+    put = {"do": "put", "path": "app/too", "value": TEXT, "session": session}
+    call("commitTransaction", 200, {"then": [put]})
+    call("useLock", 200, acquire, path="app.leader")
+    call("useLock", 409, {"do": "acquire", "session": session, "wait_ms": 1}, path="app.leader")
+    call("useLock", 204, {"do": "withdraw", "session": session}, path="app.leader")
+    call("closeSession", 204, session=session)
 
 
 def tour_topics(call: Client, _node: lib.Node) -> None:

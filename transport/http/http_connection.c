@@ -304,7 +304,10 @@ static void s_await (http_connection_t *self)
     } else if (!reads && !writes) {
         tcp_timer_stop (&self->timer);
     } else if (!tcp_timer_runs (&self->timer)) {
-        s_start_timer (self, 1000 * (int64_t) self->server->options.silence_s);
+        const http_options_t *options = &self->server->options;
+        const bool rests = options->idle_s && self->owner.accounts && self->stage == HTTP_AT_HEAD &&
+                           self->in.bytes == 0 && !writes;
+        s_start_timer (self, 1000 * (int64_t) (rests ? options->idle_s : options->silence_s));
     }
 }
 
@@ -357,18 +360,30 @@ static void s_release_request (http_connection_t *self)
     s_make_due (self);
 }
 
-static void s_replace (const http_request_t *request, http_answer_t *answer)
+static void s_explain (const http_connection_t *self, http_answer_t *answer, const char *text)
+{
+    if (self->server->options.explain) {
+        self->server->options.explain (answer, text);
+    } else {
+        answer->type = "text/plain; charset=utf-8";
+        dt_buffer_printf (&answer->body, "%s\n", text);
+    }
+}
+
+static void s_replace (const http_connection_t *self, http_answer_t *answer)
 {
     const protocol_pool_t pool = PROTOCOL_POOL_HTTP_ANSWER_BYTES;
+    const http_owner_t owner = self->request.owner;
     http_answer_deinit (answer);
-    *answer = (http_answer_t){.status = 503, .type = "text/plain; charset=utf-8"};
+    *answer = (http_answer_t){.status = 503};
     http_answer_header (answer, "Retry-After", "1");
-    dt_buffer_printf (&answer->body,
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text,
                       "answers that clients have not read have reached the limit of %" PRIu64
                       " MiB; try again; ",
-                      client_accounts_size (request->owner.accounts, pool) >> 20);
-    (void) http_share_refuse (request->owner, pool, &answer->body);
-    answer->body.data[answer->body.bytes - 1] = '\n';
+                      client_accounts_size (owner.accounts, pool) >> 20);
+    s_explain (self, answer, http_share_refuse (owner, pool, &text));
+    dt_buffer_deinit (&text);
 }
 
 // Send at once, so that only what the client is slow to read is counted.
@@ -399,7 +414,7 @@ static void s_answer (http_request_t *request, http_answer_t *answer)
     const bool is_head = strcmp (request->method, "HEAD") == 0;
     if (self->owner.accounts && strcmp (request->method, "GET") == 0 &&
         !http_request_has_space (request, answer->body.bytes)) {
-        s_replace (request, answer);
+        s_replace (self, answer);
     }
     // The rest of a body that has not been read would pass for the next request.
     self->closes = self->closes || answer->closes || reader->closes || !reader->is_done ||
@@ -463,8 +478,8 @@ void http_request_end (http_request_t *request)
 // Answer what cannot be given to a handler.
 static void s_refuse (http_connection_t *self, int status)
 {
-    http_answer_t answer = {.status = status, .type = "text/plain; charset=utf-8", .closes = true};
-    dt_buffer_printf (&answer.body, "%s\n", http_status_str ((enum http_status) status));
+    http_answer_t answer = {.status = status, .closes = true};
+    s_explain (self, &answer, http_status_str ((enum http_status) status));
     self->request.method = "";
     self->stage = HTTP_AT_HELD;
     http_request_answer (&self->request, &answer);

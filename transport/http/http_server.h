@@ -24,7 +24,10 @@ typedef struct {
     client_accounts_t *accounts; // It has the sizes of the pools.
     unsigned strangers_min;      // Strangers may have half of the unused connections, or so many.
     unsigned silence_s;          // A connection on which nothing moves is closed.
-    size_t head_bytes_max;       // Of a request, its address included.
+    unsigned idle_s;             // The same between two requests of a known caller. 0: `silence_s`.
+    // Write the body of a refusal that no handler makes. It has the status. NULL: the body is the text.
+    void (*explain) (http_answer_t *answer, const char *text);
+    size_t head_bytes_max; // Of a request, its address included.
     size_t body_bytes_max;
     http_handler_fn *handler;
     void *argument;

@@ -33,6 +33,10 @@ enum {
 #undef PROTOCOL_FLAG_ENUM
 };
 
+// A put_temp with this flag stores the results of its transaction after its value (PROTOCOL.md). It shares its
+// bit with a flag of reads, so that nodes before feature level 13 ignore it.
+enum { PROTOCOL_FLAG_WITH_RESULTS = PROTOCOL_FLAG_MOUNTS_ONLY, PROTOCOL_KEPT_RESULTS_BYTES_MAX = 1024 };
+
 // X (NAME, number, "name"): keys of a frame's header, of a request's options, of a reply's extras.
 #define PROTOCOL_HEADER_TABLE(X)                                                                   \
     X (CLIENT_ID, 1, "client-id")                                                                  \

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "transport/protocol/protocol_types.h"
+
 void protocol_name_escape (dt_buffer_t *out, const void *name, size_t bytes)
 {
     const char *text = name;
@@ -35,4 +37,21 @@ void protocol_name_unescape (dt_buffer_t *out, const void *segment, size_t bytes
         }
         dt_buffer_append (out, &byte, 1);
     }
+}
+
+bool protocol_name_is_stray (const void *path, size_t bytes, size_t at)
+{
+    const char *rest = (const char *) path + at;
+    if (*rest != '%') {
+        return false;
+    }
+    if (bytes - at >= 3 && (memcmp (rest, "%2E", 3) == 0 || memcmp (rest, "%25", 3) == 0)) {
+        return false;
+    }
+    if (at > 0 && rest[-1] != '.') {
+        return true;
+    }
+    const char *dot = memchr (rest, '.', bytes - at);
+    const size_t length = dot ? (size_t) (dot - rest) : bytes - at;
+    return !(length == 2 && rest[1] == '-') && !protocol_types_is_path (rest, length);
 }

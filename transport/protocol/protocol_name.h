@@ -11,6 +11,7 @@
 #ifndef PROTOCOL_NAME_H
 #define PROTOCOL_NAME_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/dt_buffer.h"
@@ -25,5 +26,8 @@ void protocol_name_escape (dt_buffer_t *out, const void *name, size_t bytes);
 // Append the name of a segment. It is never longer than the segment.
 // segment must not point into out.
 void protocol_name_unescape (dt_buffer_t *out, const void *segment, size_t bytes);
+
+// Whether the byte at an offset of a path is a `%` that stands for itself, other than that of a `%types` key.
+bool protocol_name_is_stray (const void *path, size_t bytes, size_t at);
 
 #endif // PROTOCOL_NAME_H

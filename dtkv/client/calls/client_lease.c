@@ -38,16 +38,20 @@ static int s_open_for (dt_client_t *self, uint64_t id, uint64_t ttl_ms, const ch
                        const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
     client_route_note_session (self, options);
-    const client_call_t call = {
-        DT_OPERATION_SESSION_OPEN_AS, SLOT_WRITE, options, callback, user, {0}};
+    const client_call_t call = {id ? DT_OPERATION_SESSION_OPEN_AS : DT_OPERATION_SESSION_OPEN,
+                                SLOT_WRITE,
+                                options,
+                                callback,
+                                user,
+                                {0}};
     client_request_t request;
     uint8_t *place;
     const int rc =
         client_request_begin (&request, self, &call, 1 + 2 * MSGPACK_HEADER_BYTES_MAX, &place);
     if (rc == 0) {
         request.label = label;
-        place = msgpack_put_array (place, 2);
-        place = msgpack_put_uint (place, DT_SESSION_WISHED | id);
+        place = msgpack_put_array (place, id ? 2 : 1);
+        place = id ? msgpack_put_uint (place, DT_SESSION_WISHED | id) : place;
         client_request_end (&request, &call, msgpack_put_uint (place, ttl_ms));
     }
     return rc;
@@ -62,6 +66,11 @@ int client_session_open_for (dt_client_t *self, uint64_t id, uint64_t ttl_ms, co
 void client_sessions_follow_paths (dt_client_t *self)
 {
     self->has_sessions_elsewhere = true;
+}
+
+void client_chosen_sessions_follow_paths (dt_client_t *self)
+{
+    self->has_chosen_elsewhere = true;
 }
 
 // [ session-id, after ?, items-max ? ]

@@ -12,11 +12,14 @@ int client_session_open_shared_async (dt_client_t *self, uint64_t id, uint64_t t
                                       void *user);
 
 // Like dt_client_session_open_as, for another program. `label` names that program, and has at most
-// PROTOCOL_LABEL_BYTES_MAX bytes.
+// PROTOCOL_LABEL_BYTES_MAX bytes. With the id 0, the store assigns one.
 int client_session_open_for (dt_client_t *self, uint64_t id, uint64_t ttl_ms, const char *label,
                              const dt_call_options_t *options, dt_result_t **result_p);
 
 // From now on, a session id of this client names a session of the group where the path lives.
 void client_sessions_follow_paths (dt_client_t *self);
+
+// The same, but only for the chosen ids in dt_call_options_t.session, whichever sessions the client opens.
+void client_chosen_sessions_follow_paths (dt_client_t *self);
 
 #endif // CLIENT_LEASE_H

@@ -236,6 +236,7 @@ struct dt_client {
     _Atomic (uint64_t) session_window;
     _Atomic (uint64_t) tracked_id; // Every request asks about this path (client_track.h); or 0.
     _Atomic (bool) names_sessions; // the program has opened, renewed or used a session by id
+    _Atomic (bool) has_chosen_elsewhere; // See client_chosen_sessions_follow_paths.
     _Atomic (bool) has_sessions_elsewhere; // It has opened one in a group other than its own.
     _Atomic (bool) has_mounts;             // some are remembered
     _Atomic (uint32_t) read_at;            // of dt_client_read_at

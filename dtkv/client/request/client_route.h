@@ -3,6 +3,7 @@
 #ifndef CLIENT_ROUTE_H
 #define CLIENT_ROUTE_H
 
+#include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/request/client_submit.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -26,14 +27,16 @@ static inline bool client_route_stays (const dt_client_t *self, const client_cal
                                        const dt_call_options_t *options)
 {
     return (options->session != 0 || call->route.attaches) && call->route.any &&
-           (call->flags & SLOT_WRITE) && !self->has_sessions_elsewhere;
+           (call->flags & SLOT_WRITE) && !self->has_sessions_elsewhere &&
+           !(self->has_chosen_elsewhere && (options->session & DT_SESSION_WISHED));
 }
 
 // Call this when the program opens a session.
 static inline void client_route_note_session (dt_client_t *self, const dt_call_options_t *options)
 {
     self->names_sessions = true;
-    if (options && options->group != 0 && options->group != self->options.group) {
+    if (options && options->group != 0 && options->group != self->options.group &&
+        !self->has_chosen_elsewhere) {
         self->has_sessions_elsewhere = true;
     }
 }

@@ -172,7 +172,7 @@ bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *pa
     bool directory;
     return console_call_parameter (self, name, &raw) &&
            (!raw || service_path_read (path, raw, &directory) ||
-            console_invalid (self, BAD_ENCODING, name));
+            console_invalid (self, "%s has invalid percent-encoding; " SERVICE_PATH_ADVICE, name));
 }
 
 bool console_call_limit (console_call_t *self, uint64_t *limit)

@@ -80,6 +80,8 @@ typedef struct {
     } stage;
     txn_marker_t marker;
     txn_mark_t mark; // What the marker is known to say of this request, or all zero.
+    uint64_t
+        repeated_index; // The marker's, if the handler has been given kept results; otherwise 0.
 } console_once_t;
 
 // One thread at a time works on it: the loop's, or one of the pool.

@@ -5,12 +5,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-// One element of a list like `"17", W/"18", 19, *`.
+// One element of a list like `"17", W/"18", "19-gzip", 20, *`. A proxy that compresses an answer makes its
+// tag weak or gives it a suffix, but it still names the same version of the key.
 typedef struct {
-    const char *text; // The tag with its quotes if it has any, or the star.
+    const char *text; // The tag without those and its quotes.
     size_t bytes;
-    bool weak;
+    bool is_star;
 } s_element_t;
+
+static size_t s_suffix_bytes (const s_element_t *element)
+{
+    static const char *const suffixes[] = {"-gzip", "-br", "-zstd", "-deflate"};
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+        const size_t bytes = strlen (suffixes[i]);
+        if (element->bytes > bytes &&
+            memcmp (element->text + element->bytes - bytes, suffixes[i], bytes) == 0) {
+            return bytes;
+        }
+    }
+    return 0;
+}
 
 // Read the next element. False: *list is at its end, or at something that is not an entity tag.
 static bool s_next (const char **list, s_element_t *element)
@@ -22,28 +36,28 @@ static bool s_next (const char **list, s_element_t *element)
         *list += digits;
         return true;
     }
-    element->weak = strncmp (*list, "W/", 2) == 0;
-    element->text = *list + (element->weak ? 2 : 0);
-    const char *last = **list == '*'           ? *list
-                       : *element->text == '"' ? strchr (element->text + 1, '"')
-                                               : NULL;
+    if (**list == '*') {
+        *element = (s_element_t){.text = (*list)++, .is_star = true};
+        return true;
+    }
+    const char *first = *list + (strncmp (*list, "W/", 2) == 0 ? 2 : 0);
+    const char *last = *first == '"' ? strchr (first + 1, '"') : NULL;
     if (!last) {
         return false;
     }
     *list = last + 1;
-    element->bytes = (size_t) (*list - element->text);
+    *element = (s_element_t){.text = first + 1, .bytes = (size_t) (last - first - 1)};
+    element->bytes -= s_suffix_bytes (element);
     return true;
 }
 
-// Whether a list names a tag, or has a star. Weak tags count only where `weak` says so.
-static bool s_names (const char *list, const char *tag, bool weak)
+// Whether a list names a tag, or has a star.
+static bool s_names (const char *list, const char *tag)
 {
     s_element_t element;
     while (s_next (&list, &element)) {
-        const size_t quote = *element.text == '"';
-        if (*element.text == '*' ||
-            (*tag && (weak || !element.weak) && element.bytes == strlen (tag) + 2 * quote &&
-             memcmp (element.text + quote, tag, strlen (tag)) == 0)) {
+        if (element.is_star || (*tag && element.bytes == strlen (tag) &&
+                                memcmp (element.text, tag, element.bytes) == 0)) {
             return true;
         }
     }
@@ -55,10 +69,8 @@ uint64_t console_condition_highest (const console_condition_t *self, uint64_t li
     uint64_t highest = 0;
     s_element_t element;
     for (const char *list = self->match ? self->match : ""; s_next (&list, &element);) {
-        const size_t quote = *element.text == '"';
-        const char *digits = element.text + quote;
-        const uint64_t index = strtoull (digits, NULL, 10);
-        if (!element.weak && strspn (digits, "0123456789") + 2 * quote == element.bytes &&
+        const uint64_t index = strtoull (element.text, NULL, 10);
+        if (strspn (element.text, "0123456789") == element.bytes && element.bytes > 0 &&
             index <= limit && index > highest) {
             highest = index;
         }
@@ -78,7 +90,7 @@ bool console_condition_is_list (const char *text)
 
 bool console_condition_mixes_star (const char *text)
 {
-    return s_names (text, "", false) && text[strspn (text, "* \t,")] != 0;
+    return s_names (text, "") && text[strspn (text, "* \t,")] != 0;
 }
 
 console_verdict_t console_condition_judge (const console_condition_t *self, uint64_t index,
@@ -86,10 +98,10 @@ console_verdict_t console_condition_judge (const console_condition_t *self, uint
 {
     char tag[32];
     snprintf (tag, sizeof tag, "%" PRIu64, index);
-    if (self->match && (index == 0 || !s_names (self->match, tag, false))) {
+    if (self->match && (index == 0 || !s_names (self->match, tag))) {
         return CONSOLE_FAILS;
     }
-    if (self->none_match && index > 0 && s_names (self->none_match, tag, true)) {
+    if (self->none_match && index > 0 && s_names (self->none_match, tag)) {
         return reads ? CONSOLE_SAME_AS_IS : CONSOLE_FAILS;
     }
     return CONSOLE_HOLDS;

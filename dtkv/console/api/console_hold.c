@@ -1,13 +1,12 @@
-// console_hold - acquires, renews and releases locks for callers that have no session.
+// console_hold - acquires, renews and releases locks.
 //
-// Each acquisition opens a session of its own with a random id, which the caller gets together with
+// A program that has opened a session contends as that, and keeps its place in the queue between requests.
+// Otherwise each acquisition opens a session of its own with a random id, which the caller gets together with
 // the fencing token. The store accepts a renewal or release only with both, so the console keeps no
 // state, and two callers with the same client key are different holders.
 //
 // All copies of a numbered acquisition (console_once.h) have the same session, so they get the same
 // grant. One of them may close that session only if the marker refuses them all.
-
-#include <stdio.h>
 
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
@@ -22,7 +21,6 @@
 #include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_stored.h"
-#include "transport/protocol/protocol_label.h"
 
 enum {
     WAIT_MS_MAX = 60000,
@@ -42,7 +40,7 @@ typedef enum { S_ACQUIRE, S_RENEW, S_RELEASE } s_step_t;
 typedef struct {
     console_call_t *call;
     dt_lock_request_t request; // Of an acquisition.
-    uint64_t session;          // Has the bit DT_SESSION_WISHED.
+    uint64_t session;          // Has the bit DT_SESSION_WISHED, unless it is the program's.
     uint64_t token;            // Of a renewal or release.
     uint32_t group;            // That has the lock and the session.
     // Of a waiter.
@@ -51,18 +49,22 @@ typedef struct {
     dt_buffer_t place; // The path of its contender.
     dt_watch_t *watch; // Of that path, or NULL.
     bool is_watched;   // A node serves the watch.
+    bool is_shown;     // The answer has the grant that the place has told of.
     bool has_news;     // The place has changed since it was read.
 } s_hold_t;
+
+static bool s_has_own_session (const s_hold_t *self)
+{
+    return self->session & DT_SESSION_WISHED;
+}
 
 // A renewal does not know its lease, so it must allow for the longest one.
 static int s_open (s_hold_t *self)
 {
     const uint64_t lease_ms = self->request.lease_ms ? self->request.lease_ms : LEASE_MS_MAX;
-    const char *program = http_request_header (self->call->request, "User-Agent");
-    const char *host = self->call->request->peer;
     char label[PROTOCOL_LABEL_BYTES_MAX + 1];
-    snprintf (label, sizeof label, "%.64s%s%s",
-              program && *program ? program : "a client of the API", *host ? " on " : "", host);
+    console_sessions_label (self->call, label);
+    client_chosen_sessions_follow_paths (self->call->client);
     return client_session_open_for (self->call->client, self->session, lease_ms + SESSION_EXTRA_MS,
                                     label, &(dt_call_options_t){.group = self->group},
                                     console_reply (self->call));
@@ -90,7 +92,8 @@ static void s_close (const s_hold_t *self, uint32_t group)
 static dt_call_options_t s_options (const s_hold_t *self, s_step_t step)
 {
     const uint32_t flags =
-        DT_PARENTS | (self->call->once.stage != CONSOLE_ONCE_NONE ? DT_CONVERT : 0U);
+        DT_PARENTS |
+        (s_has_own_session (self) && self->call->once.stage != CONSOLE_ONCE_NONE ? DT_CONVERT : 0U);
     return (dt_call_options_t){.flags = step == S_ACQUIRE ? flags : 0U,
                                .session = self->session,
                                .principal = self->session};
@@ -110,7 +113,7 @@ static int s_send (s_hold_t *self, s_step_t step)
     const dt_bytes_t path = console_call_path (self->call);
     const dt_call_options_t options = s_options (self, step);
     dt_result_t **result_p = console_reply (self->call);
-    client_sessions_follow_paths (client); // So a lock needs no other group than its own.
+    client_chosen_sessions_follow_paths (client); // So a lock needs no other group than its own.
     const int code =
         step == S_ACQUIRE ? dt_client_lock (client, path, &self->request, &options, result_p)
         : step == S_RENEW ? dt_client_lock_renew (client, path, self->token, 0, &options, result_p)
@@ -162,7 +165,16 @@ static int s_open_and_send (s_hold_t *self, s_step_t step)
 static int s_ask (s_hold_t *self, s_step_t step)
 {
     const int code = s_send (self, step);
-    return code == DT_SESSION_UNKNOWN ? s_open_and_send (self, step) : code;
+    return code == DT_SESSION_UNKNOWN && s_has_own_session (self) ? s_open_and_send (self, step)
+                                                                  : code;
+}
+
+static void s_show_grant (const s_hold_t *self, uint64_t token, uint64_t lease_ms)
+{
+    console_answer_json (self->call, 200,
+                         json_pack ("{s:o, s:o, s:o}", "token", console_json_number (token),
+                                    "session", console_json_digits (self->session), "lease_ms",
+                                    lease_ms ? console_json_number (lease_ms) : json_null ()));
 }
 
 static bool s_answer_grant (s_hold_t *self)
@@ -171,16 +183,16 @@ static bool s_answer_grant (s_hold_t *self)
     if (!dt_result_lock (self->call->result, &grant)) {
         return console_fail_reply (self->call, DT_MALFORMED);
     }
-    console_answer_json (self->call, 200,
-                         json_pack ("{s:o, s:o, s:o}", "token", console_json_number (grant.token),
-                                    "session", console_json_digits (self->session), "lease_ms",
-                                    console_json_number (grant.lease_ms)));
+    s_show_grant (self, grant.token, grant.lease_ms);
     return true;
 }
 
 // Answer an acquisition that does not wait any longer. Returns whether the caller gets the lock.
 static bool s_conclude (s_hold_t *self)
 {
+    if (self->code == DT_LOCK_BY_OTHER && self->request.wait_ms == DT_WAIT_FOREVER) {
+        console_error_field (self->call, "queued", json_true ());
+    }
     if (self->code != DT_SUCCESS && self->code != DT_LOCK_BY_SELF) {
         return console_fail_reply (self->call, self->code);
     }
@@ -246,7 +258,7 @@ static void s_leave (s_hold_t *self)
         console_wait_work (call, s_conclude_later);
         return;
     }
-    if (s_conclude (self)) {
+    if (self->is_shown || s_conclude (self) || !s_has_own_session (self)) {
         console_run_end (call);
         return;
     }
@@ -271,7 +283,8 @@ static void s_on_lock (void *argument, const dt_result_t *result)
     self->code = result->code;
     s_note_group (self, result);
     console_wait_keep (call, result);
-    if (result->code == DT_SESSION_UNKNOWN && !console_wait_is_over (call)) {
+    if (result->code == DT_SESSION_UNKNOWN && s_has_own_session (self) &&
+        !console_wait_is_over (call)) {
         console_wait_work (call, s_reopen);
     } else {
         s_decide (call);
@@ -287,15 +300,23 @@ static void s_repeat (console_call_t *call)
                                               &self->request, &options, s_on_lock, call));
 }
 
-// Without the permission to read, the waiter learns of its grant when it renews its place.
+// Without the permission to read, the waiter learns of its grant when it renews its place. A grant that has
+// no lease to restart is answered at once.
 static void s_on_look (void *argument, const dt_result_t *result)
 {
+    s_hold_t *self = ((console_call_t *) argument)->state;
     dt_node_t node;
     dt_contender_t contender;
-    const bool waits = result->code == DT_DENIED ||
-                       (result->code == DT_SUCCESS && dt_result_node (result, &node) &&
-                        dt_contender_read (node.value, &contender) && !contender.holding);
-    (waits ? s_pause : s_repeat) (argument);
+    const bool is_read = result->code == DT_SUCCESS && dt_result_node (result, &node) &&
+                         dt_contender_read (node.value, &contender);
+    if (is_read && contender.holding && contender.lease_ms == 0) {
+        s_show_grant (self, contender.token, 0);
+        self->is_shown = true;
+        s_leave (self);
+    } else {
+        (result->code == DT_DENIED || (is_read && !contender.holding) ? s_pause
+                                                                      : s_repeat) (argument);
+    }
 }
 
 static void s_look (console_call_t *call)
@@ -418,11 +439,16 @@ static void s_contend (s_hold_t *self, uint64_t wait_ms)
 {
     console_call_t *call = self->call;
     self->deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
-    self->request.wait_ms = wait_ms ? PLACE_MS : 0;
     const txn_marker_t *marker = console_once_marker (call);
-    self->session =
-        DT_SESSION_WISHED | (marker ? s_session_of (marker) : call->env->entropy (call->env));
-    self->code = s_open_and_send (self, S_ACQUIRE);
+    if (self->session != 0) {
+        self->request.wait_ms = wait_ms ? DT_WAIT_FOREVER : 0;
+        self->code = s_send (self, S_ACQUIRE);
+    } else {
+        self->request.wait_ms = wait_ms ? PLACE_MS : 0;
+        self->session =
+            DT_SESSION_WISHED | (marker ? s_session_of (marker) : call->env->entropy (call->env));
+        self->code = s_open_and_send (self, S_ACQUIRE);
+    }
     call->persists = wait_ms > 0;
     const bool waits = (self->code == DT_LOCK_BY_OTHER && wait_ms > 0) ||
                        console_wait_is_for_move (call, call->result, self->deadline_ms);
@@ -432,7 +458,7 @@ static void s_contend (s_hold_t *self, uint64_t wait_ms)
         (void) s_send (self, S_RELEASE);
     } else if (marker) {
         s_conclude_numbered (self);
-    } else if (waits || !s_conclude (self)) {
+    } else if ((waits || !s_conclude (self)) && s_has_own_session (self)) {
         s_close (self, self->group);
     }
 }
@@ -444,8 +470,13 @@ static void s_acquire (console_call_t *call)
     if (!console_fields_number (call, "lease_ms", LEASE_MS_MIN, LEASE_MS_MAX,
                                 &self.request.lease_ms) ||
         !console_fields_number (call, "wait_ms", 0, WAIT_MS_MAX, &wait_ms) ||
+        !console_fields_number (call, "session", 1, DT_SESSION_WISHED - 1, &self.session) ||
         !console_fields_bytes (call, "value", &self.request.value) ||
         !s_read_mode (call, &self.request)) {
+        return;
+    }
+    if (self.session == 0 && self.request.lease_ms == 0) {
+        console_invalid (call, "acquire needs the field lease_ms or session");
         return;
     }
     if (call->request->body.bytes > CONSOLE_SHORT_BODY_BYTES &&
@@ -454,7 +485,10 @@ static void s_acquire (console_call_t *call)
                         "a request that waits for a lock may have a body of at most 16 KiB");
         return;
     }
-    const int code = s_locate (&self);
+    const int code = self.session ? console_once_look (call) : s_locate (&self);
+    if (self.session != 0) {
+        console_once_exempt (call);
+    }
     if (code != DT_SUCCESS) {
         console_fail_reply (call, code);
     } else {
@@ -464,7 +498,8 @@ static void s_acquire (console_call_t *call)
 
 static bool s_is_fenced (int code)
 {
-    return code == DT_FENCED || code == DT_NOT_FOUND || code == DT_SESSION_EXISTS;
+    return code == DT_FENCED || code == DT_NOT_FOUND || code == DT_SESSION_EXISTS ||
+           code == DT_SESSION_UNKNOWN;
 }
 
 // A numbered release proves that it holds the lock, and is marked as done, before it lets go. So no copy
@@ -484,7 +519,7 @@ static int s_release_numbered (s_hold_t *self)
 static void s_continue (console_call_t *call)
 {
     s_hold_t self = {.call = call};
-    if (!console_fields_number (call, "session", DT_SESSION_WISHED, UINT64_MAX, &self.session) ||
+    if (!console_fields_number (call, "session", 1, UINT64_MAX, &self.session) ||
         !console_fields_number (call, "token", 1, UINT64_MAX, &self.token)) {
         return;
     }
@@ -502,15 +537,41 @@ static void s_continue (console_call_t *call)
     } else if (call->variant == S_RENEW) {
         (void) s_answer_grant (&self);
     } else {
-        s_close (&self, self.group);
+        if (s_has_own_session (&self)) {
+            s_close (&self, self.group);
+        }
         console_answer_empty (call, 204);
     }
+}
+
+// An unlock without a token leaves the queue, but keeps a grant. A renewal cannot tell the grant's token.
+static void s_withdraw (console_call_t *call)
+{
+    s_hold_t self = {.call = call};
+    console_once_exempt (call);
+    if (!console_fields_number (call, "session", 1, DT_SESSION_WISHED - 1, &self.session) ||
+        !s_read_mode (call, &self.request)) {
+        return;
+    }
+    dt_lock_answer_t grant = {0};
+    int code = s_send (&self, S_RELEASE);
+    code = code == DT_FENCED ? s_send (&self, S_ACQUIRE) : code;
+    if ((code == DT_SUCCESS || code == DT_LOCK_BY_SELF) && dt_result_lock (call->result, &grant)) {
+        self.token = grant.token;
+        code = s_send (&self, S_RELEASE);
+    }
+    console_finish (call, code == DT_LOCK_BY_OTHER || s_is_fenced (code) ? DT_SUCCESS : code, 204);
 }
 
 void console_hold (console_call_t *call)
 {
     static const console_action_t actions[] = {
-        {"acquire", s_acquire, 0, 2, {"do", "lease_ms", "wait_ms", "shared", "permits", "value"}},
+        {"acquire",
+         s_acquire,
+         0,
+         1,
+         {"do", "lease_ms", "session", "wait_ms", "shared", "permits", "value"}},
+        {"withdraw", s_withdraw, 0, 2, {"do", "session", "shared", "permits"}},
         {"renew", s_continue, S_RENEW, 3, {"do", "session", "token"}},
         {"release", s_continue, S_RELEASE, 3, {"do", "session", "token"}},
         {0}};

@@ -1,5 +1,8 @@
 // console_jobs - lists a queue's jobs, shows their messages, and extends and settles them.
 
+#include <sodium.h>
+
+#include "base/dt_text.h"
 #include "dtkv/console/api/console_masks.h"
 #include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_path.h"
@@ -116,6 +119,9 @@ static int s_send (console_call_t *call, const dt_settle_t *settle)
     }
     dt_txn_t *txn = dt_txn_new ();
     dt_txn_settle (txn, &call->queue, settle);
+    if (settle->action == DT_SETTLE_FAIL || settle->action == DT_SETTLE_REJECT) {
+        console_once_keep_results (call); // The others make no dead letters.
+    }
     return console_once_write (call, txn);
 }
 
@@ -157,6 +163,34 @@ static void s_end (console_call_t *call)
     }
 }
 
+// The code of an escape such as \ud83d; 0 if there is none at that place.
+static unsigned s_escape_at (const dt_buffer_t *text, size_t at)
+{
+    uint8_t code[2];
+    const bool is_escape =
+        at + 6 <= text->bytes && memcmp (text->data + at, "\\u", 2) == 0 &&
+        sodium_hex2bin (code, 2, (const char *) text->data + at + 2, 4, NULL, NULL, NULL) == 0;
+    return is_escape ? code[0] << 8 | code[1] : 0;
+}
+
+// A reason quotes whatever a job has choked on, and must not keep the job from being settled. No other field
+// of these requests is free text.
+static void s_repair_text (dt_buffer_t *text)
+{
+    enum { HALF = 0xFC00, HIGH = 0xD800, LOW = 0xDC00 };
+    for (size_t at = 0, step; at < text->bytes; at += step) {
+        const unsigned half = s_escape_at (text, at) & HALF;
+        step = text->data[at] == '\\' ? 2 : dt_utf8_length (text->data + at, text->bytes - at);
+        if (half == HIGH && (s_escape_at (text, at + 6) & HALF) == LOW) {
+            step = 12;
+        } else if (half == HIGH || half == LOW) {
+            memcpy (text->data + at + 2, (const char[]){'F', 'F', 'F', 'D'}, 4);
+        } else if (step == 0) {
+            text->data[at] = '?';
+        }
+    }
+}
+
 void console_jobs_post (console_call_t *call)
 {
     static const console_action_t actions[] = {
@@ -174,6 +208,7 @@ void console_jobs_post (console_call_t *call)
         {0},
     };
     if (console_call_split (call, NULL)) {
+        s_repair_text (&call->request->body);
         console_fields_run (call, actions);
     }
 }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_txn.h"
@@ -177,7 +178,8 @@ typedef struct {
     s_what_t what;
     dt_bytes_t value;
     uint32_t flags;
-    uint64_t ttl_ms; // Of a put, or 0.
+    uint64_t ttl_ms;  // Of a put, or 0.
+    uint64_t session; // Likewise.
     document_choice_t choice;
     service_caller_t *caller; // Of a put.
     bool *has_tried;          // Of a removal.
@@ -185,7 +187,9 @@ typedef struct {
 
 static void s_add (dt_txn_t *txn, dt_bytes_t path, const s_write_t *write)
 {
-    if (write->ttl_ms > 0) {
+    if (write->session != 0) {
+        dt_txn_put_attached (txn, path, write->value, write->session, write->flags);
+    } else if (write->ttl_ms > 0) {
         dt_txn_put_temp (txn, path, write->value, write->ttl_ms, write->flags);
     } else if (write->what == S_PUT) {
         dt_txn_put (txn, path, write->value, write->flags);
@@ -206,6 +210,10 @@ static int s_write (console_call_t *self, const s_write_t *write)
         return console_once_write (self, txn);
     }
     dt_result_t **result = console_reply (self);
+    if (write->session != 0) {
+        return dt_client_put_attached (self->client, path, write->value, write->session, &options,
+                                       result);
+    }
     if (write->ttl_ms > 0) {
         return dt_client_put_temp (self->client, path, write->value, write->ttl_ms, &options,
                                    result);
@@ -325,14 +333,18 @@ void console_keys_put (console_call_t *self)
     s_write_t write = {.what = self->directory ? S_MKDIR : S_PUT,
                        .value = dt_bytes (body->data, body->bytes)};
     bool keep_ttl;
-    if (!console_call_allows (self, self->directory
-                                        ? CONSOLE_NAMES (NULL)
-                                        : CONSOLE_NAMES ("keep_ttl", "ttl_ms", "type", "secret")) ||
+    if (!console_call_allows (
+            self, self->directory
+                      ? CONSOLE_NAMES (NULL)
+                      : CONSOLE_NAMES ("keep_ttl", "ttl_ms", "session", "type", "secret")) ||
         !console_call_flag (self, "keep_ttl", &keep_ttl) ||
+        !console_call_id (self, "session", &write.session) ||
         !console_call_number (self, "ttl_ms", TXN_TTL_MS_MAX, &write.ttl_ms)) {
         return;
     }
-    if (write.ttl_ms > 0 && keep_ttl) {
+    if (write.session != 0 && (write.ttl_ms > 0 || keep_ttl)) {
+        console_invalid (self, TXN_SESSION_CONFLICT);
+    } else if (write.ttl_ms > 0 && keep_ttl) {
         console_invalid (self, TXN_TTL_CONFLICT);
     } else if (write.ttl_ms == 0 && console_call_has (self, "ttl_ms")) {
         console_refuse (self, 400, DT_INVALID_TTL,

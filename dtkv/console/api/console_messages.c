@@ -245,6 +245,7 @@ static int s_publish (console_call_t *call, uint64_t *offset)
     }
     dt_txn_t *txn = dt_txn_new ();
     dt_txn_publish (txn, console_call_path (call), batch->messages, batch->count);
+    console_once_keep_results (call);
     const int code = console_once_write (call, txn);
     return code || dt_result_offset (call->result, offset) ? code : DT_OUTCOME_UNKNOWN;
 }

@@ -4,6 +4,7 @@
 
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/txn/txn_json.h"
+#include "transport/protocol/protocol.h"
 
 static bool s_asks_again (int status)
 {
@@ -202,12 +203,99 @@ void console_once_seal (console_call_t *call, txn_mark_kind_t success)
     }
 }
 
+// --- kept results --------------------------------------------------------------------------------
+
+// Whether the marker's put has answered that it lacks the results, because they are in several groups.
+static bool s_lacks_results (const dt_result_t *result)
+{
+    dt_result_t last = *result;
+    for (int depth = 0; depth < 2; depth++) {
+        dt_iterator_t results;
+        if (!dt_result_txn (&last, NULL, &results)) {
+            return false;
+        }
+        for (dt_result_t each; dt_txn_result_next (&results, &each);) {
+            last = each;
+        }
+    }
+    return last.body.bytes == 1 && *(const uint8_t *) last.body.data == 0xc2; // False, in msgpack.
+}
+
+// The request has taken effect, whatever becomes of this write.
+static void s_add_results (console_call_t *call, txn_mark_kind_t kind)
+{
+    const dt_bytes_t results = call->result->body;
+    if (results.bytes <= PROTOCOL_KEPT_RESULTS_BYTES_MAX && s_lacks_results (call->result)) {
+        const txn_mark_t mark = {.kind = kind};
+        dt_txn_t *txn = txn_marker_replace (&call->once.marker, mark, mark, results);
+        (void) dt_client_transaction (call->client, txn, NULL, NULL);
+        dt_txn_destroy (&txn);
+    }
+}
+
+int console_once_recall (console_call_t *call, int code, txn_mark_kind_t written)
+{
+    if (!console_once_marker (call) || !call->once.marker.keeps_results) {
+        return code;
+    }
+    if (code == DT_SUCCESS && written) {
+        s_add_results (call, written);
+    }
+    if (code == DT_SUCCESS ? written : s_may_pass (call, code)) {
+        return code;
+    }
+    dt_result_t *result = NULL;
+    dt_node_t marker;
+    const s_found_t found = s_read (call, &result);
+    if (found.number == TXN_NUMBER_OWN && dt_result_node (result, &marker) &&
+        txn_marker_results (marker.value).bytes > 0) {
+        result->body = txn_marker_results (marker.value);
+        result->tail_bytes = 0;
+        result->index = call->once.repeated_index = found.index;
+        *console_reply (call) = result;
+        call->once.stage = CONSOLE_ONCE_SEALED;
+        return DT_SUCCESS;
+    }
+    dt_result_free (&result);
+    return code;
+}
+
+// Add the fields of a repetition to the handler's answer.
+static void s_end_repetition (console_call_t *call)
+{
+    const dt_buffer_t *body = &call->answer->body;
+    json_t *answer =
+        json_pack ("{s:o, s:b, s:n}", "index", console_json_number (call->once.repeated_index),
+                   "repeated", true, "results");
+    json_object_update_new (answer, json_loadb ((const char *) body->data, body->bytes, 0, NULL));
+    console_answer_json (call, 200, answer);
+    call->once.repeated_index = 0;
+}
+
+int console_once_note_token (console_call_t *call, uint64_t token)
+{
+    if (!console_once_marker (call)) {
+        return DT_SUCCESS;
+    }
+    const txn_marker_t *marker = &call->once.marker;
+    const txn_mark_t old = call->once.mark, mark = txn_mark_of_token (token);
+    const int code =
+        s_send (call, old.kind ? txn_marker_replace (marker, old, mark, (dt_bytes_t){0})
+                               : txn_marker_seal (marker, mark));
+    if (code != DT_SUCCESS) {
+        return s_may_pass (call, code) ? code : DT_SUCCESS;
+    }
+    bool holds = false;
+    (void) dt_result_txn (call->result, &holds, &(dt_iterator_t){0});
+    return holds == (old.kind != 0) ? DT_SUCCESS : DT_BUSY;
+}
+
 // --- the three ways ------------------------------------------------------------------------------
 
 int console_once_write (console_call_t *call, dt_txn_t *txn)
 {
     txn_marker_guard (&call->once.marker, TXN_MARK_DONE, txn);
-    const int code = s_send (call, txn);
+    const int code = console_once_recall (call, s_send (call, txn), TXN_MARK_DONE);
     dt_iterator_t results;
     dt_result_t first;
     if (!dt_code_is_success (code)) {
@@ -293,7 +381,9 @@ bool console_once_needs_seal (const console_call_t *call)
 
 void console_once_end (console_call_t *call)
 {
-    if (call->once.stage == CONSOLE_ONCE_CLAIMED) {
+    if (call->once.repeated_index != 0) {
+        s_end_repetition (call);
+    } else if (call->once.stage == CONSOLE_ONCE_CLAIMED) {
         s_end_claim (call);
     } else if (console_once_needs_seal (call)) {
         console_once_seal (call, TXN_MARK_DONE);

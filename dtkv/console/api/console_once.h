@@ -34,6 +34,21 @@ static inline const txn_marker_t *console_once_marker (const console_call_t *cal
 // whose code is returned.
 int console_once_write (console_call_t *call, dt_txn_t *txn);
 
+// Have the marker keep the results of the transaction that is guarded next. They must show no stored values.
+static inline void console_once_keep_results (console_call_t *call)
+{
+    call->once.marker.keeps_results = true;
+}
+
+// Call this with the code of that transaction, and with the mark that it has written, if any. If an earlier
+// copy has left its results, they replace the call's reply, and the handler answers as if they were new.
+// Returns the code to go on with.
+int console_once_recall (console_call_t *call, int code, txn_mark_kind_t written);
+
+// Note the token of a take in the marker. Returns DT_SUCCESS also if the marker is unusable, and DT_BUSY if
+// another request has changed it since console_once_look.
+int console_once_note_token (console_call_t *call, uint64_t token);
+
 // False, after answering: the request must not run.
 bool console_once_claim (console_call_t *call);
 

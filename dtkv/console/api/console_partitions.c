@@ -130,6 +130,7 @@ static dt_txn_t *s_plan_together (console_call_t *call, const dt_partitioned_t *
         }
         dt_buffer_deinit (&lists[at]);
     }
+    console_once_keep_results (call);
     txn_marker_guard (console_once_marker (call), TXN_MARK_DONE, txn);
     return txn;
 }
@@ -140,7 +141,8 @@ static void s_publish_together (console_call_t *call, const dt_partitioned_t *to
     uint32_t sizes[DT_PARTITIONS_MAX] = {0};
     uint64_t firsts[DT_PARTITIONS_MAX] = {0};
     dt_txn_t *txn = s_plan_together (call, topic, published, sizes);
-    const int code = dt_client_transaction (call->client, txn, NULL, console_reply (call));
+    const int code = console_once_recall (
+        call, dt_client_transaction (call->client, txn, NULL, console_reply (call)), TXN_MARK_DONE);
     dt_txn_destroy (&txn);
     dt_iterator_t results;
     dt_result_t each;

@@ -5,6 +5,7 @@
 #include <ctype.h>
 
 #include "dtkv/service/service_json.h"
+#include "transport/protocol/protocol_name.h"
 
 void console_path_write (dt_buffer_t *out, const void *path, size_t bytes)
 {
@@ -12,6 +13,8 @@ void console_path_write (dt_buffer_t *out, const void *path, size_t bytes)
     for (size_t i = 0; i < bytes; i++) {
         if (place[i] == '.') {
             dt_buffer_append (out, "/", 1);
+        } else if (protocol_name_is_stray (path, bytes, i)) {
+            dt_buffer_append (out, SERVICE_PATH_STRAY, strlen (SERVICE_PATH_STRAY));
         } else if (place[i] < 128 &&
                    (isalnum (place[i]) || (place[i] && strchr ("-_~@:!*'()", place[i])))) {
             dt_buffer_append (out, place + i, 1);

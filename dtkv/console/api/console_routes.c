@@ -70,6 +70,8 @@ const console_route_t console_routes[] = {
     {"POST", "/v1/cluster/members", console_members, CONSOLE_ANY, NULL, PORT},
     {"GET", "/v1/self", console_self, CONSOLE_UNCONDITIONAL, CONSOLE_NAMES ("write"), PORT},
     {"GET", "/v1/sessions/", console_sessions, CONSOLE_ANY, NULL, PORT},
+    {"POST", "/v1/sessions/", console_sessions_post, CONSOLE_UNCONDITIONAL, NULL, PORT},
+    {"DELETE", "/v1/sessions/", console_sessions_delete, CONSOLE_REMOVAL, NONE, PORT},
     {"GET", "/v1/quotas/", console_quotas, CONSOLE_ANY, CONSOLE_NAMES ("limit", "after", "near"),
      PORT},
     {"GET", "/v1/slow", console_slow, CONSOLE_ANY, NULL, PORT},
@@ -83,10 +85,11 @@ const console_route_t console_routes[] = {
 static bool s_protects (const console_route_t *route)
 {
     static console_handler_fn *const handlers[] = {
-        console_keys_put,       console_keys_post,      console_keys_delete, console_hold,
-        console_transaction,    console_documents_put,  console_log_post,    console_messages_post,
-        console_positions_put,  console_jobs_post,      console_timers_put,  console_timers_post,
-        console_producers_post, console_partitions_post};
+        console_keys_put,       console_keys_post,       console_keys_delete,
+        console_hold,           console_transaction,     console_documents_put,
+        console_log_post,       console_messages_post,   console_positions_put,
+        console_jobs_post,      console_timers_put,      console_timers_post,
+        console_producers_post, console_partitions_post, console_sessions_post};
     bool is_among = false;
     for (size_t i = 0; i < sizeof handlers / sizeof *handlers; i++) {
         is_among |= handlers[i] == route->run;

@@ -7,6 +7,7 @@
 #include "dtkv/client/dt_client_queue.h"
 #include "dtkv/console/api/console_fields.h"
 #include "dtkv/service/cluster/admin_cluster.h"
+#include "transport/protocol/protocol_label.h"
 
 typedef enum {
     CONSOLE_ANY,           // The handler decides.
@@ -71,6 +72,10 @@ json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code);
 // The cluster.
 console_handler_fn console_cluster, console_overview, console_figures, console_lead,
     console_members;
+// The label of a session that is opened for the caller.
+void console_sessions_label (const console_call_t *call, char label[PROTOCOL_LABEL_BYTES_MAX + 1]);
+
+console_handler_fn console_sessions_post, console_sessions_delete;
 console_handler_fn console_sessions, console_quotas, console_slow, console_usage, console_self;
 
 // Get a view of the whole cluster, which the caller frees. Returns false after answering with an error.

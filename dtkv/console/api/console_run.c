@@ -287,8 +287,8 @@ static bool s_is_among (const json_t *object, const char *const *actions)
 
 static bool s_finishes (const json_t *object)
 {
-    return s_is_among (
-        object, CONSOLE_NAMES ("ack", "fail", "reject", "release", "extend", "end", "renew"));
+    return s_is_among (object, CONSOLE_NAMES ("ack", "fail", "reject", "release", "extend", "end",
+                                              "renew", "withdraw"));
 }
 
 // Only a POST names an action in its body.
@@ -366,7 +366,9 @@ static const http_kind_t *s_kind (console_call_t *call)
         return bytes > PARSING_BYTES && route->run != console_keys_put ? &s_parsing : &s_large;
     }
     const bool has_action = route->run == console_jobs_post || route->run == console_hold ||
-                            route->run == console_keys_post || route->run == console_transaction;
+                            route->run == console_keys_post ||
+                            route->run == console_sessions_post ||
+                            route->run == console_transaction;
     return has_action && bytes > 0 && bytes <= HTTP_FREE_BYTES ? s_kind_of_action (call)
                                                                : &s_writing;
 }

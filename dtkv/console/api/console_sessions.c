@@ -2,7 +2,9 @@
 
 #include <stdlib.h>
 
+#include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/dt_client_lease.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/cluster/admin_page.h"
 
@@ -66,18 +68,25 @@ static void s_show_visible (console_call_t *call, const dt_call_options_t *optio
     }
 }
 
-// It shows only the first page of what the session owns.
-static void s_show_one (console_call_t *call, const dt_call_options_t *options)
+// Returns 0 after answering, unless the path is the id of a session.
+static uint64_t s_read_id (console_call_t *call)
 {
     dt_buffer_append (&call->path, "", 1);
     char *end;
     const uint64_t id = strtoull ((char *) call->path.data, &end, 10);
     if (id == 0 || *end || call->path.data[0] == '-') {
         console_refuse (call, 400, DT_INVALID, "a session id must be a number");
-        return;
+        return 0;
     }
+    return id;
+}
+
+// It shows only the first page of what the session owns.
+static void s_show_one (console_call_t *call, const dt_call_options_t *options)
+{
+    const uint64_t id = s_read_id (call);
     bool asks_visible = false;
-    if (!console_call_flag (call, "visible", &asks_visible)) {
+    if (id == 0 || !console_call_flag (call, "visible", &asks_visible)) {
         return;
     }
     if (asks_visible) {
@@ -132,5 +141,70 @@ void console_sessions (console_call_t *call)
         s_list (call, &options, after, limit);
     } else {
         s_show_one (call, &options);
+    }
+}
+
+// --- the sessions of programs --------------------------------------------------------------------
+
+static void s_answer_session (console_call_t *call, int code, int status)
+{
+    uint64_t id, ttl_ms;
+    console_finish_json (call, code, status,
+                         code == DT_SUCCESS && dt_result_session (call->result, &id, &ttl_ms)
+                             ? json_pack ("{s:o, s:o}", "session", console_json_digits (id),
+                                          "ttl_ms", console_json_number (ttl_ms))
+                             : NULL);
+}
+
+// A repetition opens another session, and the first one expires unused.
+static void s_open (console_call_t *call)
+{
+    enum { TTL_MS_MIN = 1000, TTL_MS_MAX = 86400000 };
+    uint64_t ttl_ms = 0;
+    char label[PROTOCOL_LABEL_BYTES_MAX + 1];
+    console_sessions_label (call, label);
+    if (call->path.bytes > 0) {
+        console_invalid (call, "the node chooses the id; send `open` to /v1/sessions");
+    } else if (console_fields_number (call, "ttl_ms", TTL_MS_MIN, TTL_MS_MAX, &ttl_ms)) {
+        s_answer_session (
+            call,
+            client_session_open_for (call->client, 0, ttl_ms, label, NULL, console_reply (call)),
+            201);
+    }
+}
+
+static void s_renew (console_call_t *call)
+{
+    const uint64_t id = s_read_id (call);
+    if (id != 0) {
+        s_answer_session (
+            call, dt_client_session_keepalive (call->client, id, NULL, console_reply (call)), 200);
+    }
+}
+
+void console_sessions_label (const console_call_t *call, char label[PROTOCOL_LABEL_BYTES_MAX + 1])
+{
+    const char *program = http_request_header (call->request, "User-Agent");
+    const char *host = call->request->peer;
+    (void) snprintf (label, PROTOCOL_LABEL_BYTES_MAX + 1, "%.64s%s%s",
+                     program && *program ? program : "a client of the API", *host ? " on " : "",
+                     host);
+}
+
+void console_sessions_post (console_call_t *call)
+{
+    static const console_action_t actions[] = {
+        {"open", s_open, 0, 2, {"do", "ttl_ms"}}, {"renew", s_renew, 0, 1, {"do"}}, {0}};
+    console_once_exempt (call);
+    console_fields_run (call, actions);
+}
+
+void console_sessions_delete (console_call_t *call)
+{
+    const uint64_t id = s_read_id (call);
+    if (id != 0) {
+        call->persists = true;
+        console_finish (
+            call, dt_client_session_close (call->client, id, NULL, console_reply (call)), 204);
     }
 }

@@ -2,12 +2,16 @@
 //
 // The take has no session, so its jobs outlive this console. When the request ends, the token holds
 // exactly the jobs in the answer, and is not waiting.
+//
+// A numbered take writes its token to the marker before it answers. A repetition then gets the same jobs, so
+// the loss of an answer costs them no attempt.
 
 #include "base/dt_memory.h"
 #include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "dtkv/console/api/console_wait.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_queue.h"
 #include "transport/protocol/protocol_topic.h"
 
@@ -24,6 +28,8 @@ typedef struct {
     dt_taken_t taken; // The last take. Its token is 0 once it has been ended.
     bool is_reading;  // It waits in a read, and nothing has been sent to end that.
     bool is_answered;
+    bool
+        is_repeated; // The take is that of another copy of the request, whose worker may have its jobs.
 } s_poll_t;
 
 typedef struct {
@@ -142,13 +148,21 @@ static int s_deliver (s_poll_t *self)
 {
     console_call_t *call = self->call;
     json_t *items = json_array ();
-    const int code = s_collect (self, items);
+    int code = s_collect (self, items);
+    code = code == DT_SUCCESS && console_wait_is_over (call) ? DT_STOPPING : code;
+    code = code || self->is_repeated ? code : console_once_note_token (call, self->taken.token);
+    if (code == DT_BUSY || code == DT_STOPPING) {
+        dt_result_free (&call->result);
+    }
     if (code != DT_SUCCESS) {
         json_decref (items);
         return code;
     }
     dt_result_free (&call->result);
     console_answer_json (call, 200, console_json_taken (&self->taken, items));
+    if (console_once_marker (call)) { // A repetition may be delivering these jobs by now.
+        self->taken.token = 0;
+    }
     if (!http_request_has_space (call->request, call->answer->body.bytes)) {
         return DT_BUSY;
     }
@@ -164,11 +178,45 @@ static void s_answer (s_poll_t *self, int code)
     if (code != DT_SUCCESS) {
         s_answer_none (self, code, call->result);
     }
-    if (code != DT_SUCCESS && self->taken.token != 0) {
+    if (code != DT_SUCCESS && self->taken.token != 0 && !self->is_repeated) {
         const dt_call_options_t options = console_wait_options (call);
         s_note_end (self, dt_client_take_end (call->client, self->queue, self->taken.token,
                                               &options, NULL));
     }
+}
+
+// Answer with the jobs of an earlier copy, whose lease restarts. False if it holds none.
+static bool s_answer_again (s_poll_t *self)
+{
+    console_call_t *call = self->call;
+    if (call->once.mark.kind != TXN_MARK_DONE) {
+        return false;
+    }
+    dt_consumer_t found;
+    int code = dt_client_queue_get (call->client, self->queue, NULL, &found, console_reply (call));
+    if (code == DT_SUCCESS) {
+        dt_topic_t topic = {0};
+        (void) dt_result_topic (call->result, &topic);
+        const dt_queue_t *queue = &found.queue;
+        self->taken = (dt_taken_t){
+            .queue_id = queue->id,
+            .token = txn_mark_token (call->once.mark, call->result->index),
+            .lease_ms = self->take.lease_ms ? self->take.lease_ms : queue->settings.lease_ms,
+            .missed = queue->missed,
+            .unfinished = queue->held + queue->delayed + queue->ready + topic.end - queue->next};
+        code = dt_client_take_extend (call->client, self->queue, self->taken.token,
+                                      (uint32_t) self->taken.lease_ms, NULL, console_reply (call));
+    }
+    if (code != DT_SUCCESS && !service_may_pass (code)) {
+        self->taken = (dt_taken_t){0};
+        return false;
+    }
+    if (code == DT_SUCCESS) {
+        dt_result_free (&call->result);
+    }
+    self->is_repeated = true;
+    s_answer (self, code);
+    return true;
 }
 
 static void s_answer_later (console_call_t *call)
@@ -292,6 +340,9 @@ void console_take (console_call_t *call)
     self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
     call->run.due_ms = self.deadline_ms + CONSOLE_OVERTIME_MS;
     call->persists = wait_ms > 0;
+    if (s_answer_again (&self)) {
+        return;
+    }
     if (wait_ms == 0) {
         int code = dt_client_take (call->client, self.queue, &self.take, &s_without_session,
                                    console_reply (call));

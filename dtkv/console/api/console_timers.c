@@ -98,6 +98,7 @@ static int s_send_guarded (console_call_t *call, dt_bytes_t topic, const dt_time
     } else {
         dt_txn_timer_move (txn, topic, timer->name, timer->due);
     }
+    console_once_keep_results (call);
     return console_once_write (call, txn);
 }
 

@@ -147,12 +147,36 @@ static bool s_answer_if_marked (console_call_t *call, const txn_t *txn, int code
     return is_marked || service_may_pass (code);
 }
 
+// Whether its results have no stored values, and the numbered marker is its last operation.
+static bool s_may_keep_results (const txn_t *txn)
+{
+    bool may = txn->once.path.bytes == 0;
+    for (size_t i = 0; may && i < txn->count; i++) {
+        const txn_statement_t *item = &txn->items[i];
+        may = item->section == TXN_IF || (item->verb >= TXN_PUT && !txn_has (item, TXN_PREVIOUS));
+    }
+    return may;
+}
+
+// The mark that the transaction has written if it has succeeded; 0 if its branch only reads.
+static txn_mark_kind_t s_mark_written (const txn_t *txn, const dt_result_t *result)
+{
+    txn_results_t results;
+    const txn_section_t branch =
+        txn_results (&results, txn, result) && results.holds ? TXN_THEN : TXN_ELSE;
+    return txn_writes_in (txn, branch) ? txn_mark_of (txn, branch) : (txn_mark_kind_t){0};
+}
+
 static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn)
 {
     txn_results_t results;
-    const int code = txn_send (txn, call->client, &(dt_call_options_t){0}, console_reply (call));
+    if (s_may_keep_results (txn)) {
+        console_once_keep_results (call);
+    }
+    int code = txn_send (txn, call->client, &(dt_call_options_t){0}, console_reply (call));
+    txn_keep_marks (txn, &caller->base, call->result);
+    code = console_once_recall (call, code, s_mark_written (txn, call->result));
     const dt_result_t *result = call->result;
-    txn_keep_marks (txn, &caller->base, result);
     console_caller_warn (caller);
     if (!dt_code_is_success (code) && s_answer_if_marked (call, txn, code)) {
         return;

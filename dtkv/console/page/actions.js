@@ -116,7 +116,7 @@ export function createKey(directory) {
 function typable(part) {
   try {
     const text = decodeURIComponent(part);
-    return /[/\r\n]/.test(text) ? null : text;
+    return /[/\r\n]/.test(text) || part.includes('%25;') ? null : text;
   } catch {
     return null;
   }

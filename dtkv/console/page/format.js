@@ -63,10 +63,13 @@ export const moment = (ms) => {
   );
 };
 
+/** A percent sign that begins no escape is followed by a semicolon in a URL. @param {string} part */
+export const decoded = (part) => decodeURIComponent(part.replaceAll('%25;', '%25'));
+
 /** One segment of a path, as it is stored. @param {string} part */
 export function name(part) {
   try {
-    return visible(decodeURIComponent(part));
+    return visible(decoded(part));
   } catch {
     return part; // bytes that are no text
   }
@@ -87,21 +90,31 @@ export function quoted(path) {
   if (path.includes('%00')) return null;
   // dtctl ignores a leading dot, which keeps the path from being read as a flag.
   const dot = path.startsWith('-') ? '.' : '';
-  const exact = path.replaceAll('/', '.').replace(/%(..)|['!]/g, (found, digits) => {
-    const code = digits ? parseInt(digits, 16) : found.charCodeAt(0);
-    const character = String.fromCharCode(code);
-    const plain = /[!-~]/.test(character) && !/['!\\]/.test(character);
-    return plain ? character : `\\x${code.toString(16).padStart(2, '0')}`;
-  });
+  const exact = path
+    .replaceAll('%25;', '%25')
+    .replaceAll('/', '.')
+    .replace(/%(..)|['!]/g, (found, digits) => {
+      const code = digits ? parseInt(digits, 16) : found.charCodeAt(0);
+      const character = String.fromCharCode(code);
+      const plain = /[!-~]/.test(character) && !/['!\\]/.test(character);
+      return plain ? character : `\\x${code.toString(16).padStart(2, '0')}`;
+    });
   return /^[\w.%@:/+,-]+$/.test(exact) ? dot + exact : `$'${dot}${exact}'`;
 }
 
 /** What somebody typed, as a path: slashes and dots part its names. @param {string} text */
-export const typed = (text) => text.split(/[/.]/).filter(Boolean).map(encodeURIComponent).join('/');
+export const typed = (text) =>
+  text
+    .split(/[/.]/)
+    .filter(Boolean)
+    .map((part) => (/^%(-|types\d*)$/.test(part) ? part : part.replace(/%(?!2E|25)/g, '%25')))
+    .map(encodeURIComponent)
+    .join('/');
 
 /** One spelling for all the ways to write a path in a URL. @param {string} path */
 export const canonical = (path) =>
-  path.replace(/%([\da-f]{2})|[^\w~@/-]/gi, (found, digits) => {
+  path.replace(/%25;|%([\da-f]{2})|[^\w~@/-]/gi, (found, digits) => {
+    if (found === '%25;') return found;
     if (found === '.') return '/';
     const code = digits ? parseInt(digits, 16) : found.charCodeAt(0);
     const character = String.fromCharCode(code);

@@ -20,7 +20,7 @@ info:
     `path`, the query parameters in `options`, `headers`, `token` and `body`. A reply has `status`, `headers` and `body`.
 
     **Numbered requests.** Every operation takes `once`, `sequence` and `once_ttl_ms`, although only the common writes list
-    them. If an earlier copy has taken effect, the response is 200 with `{"repeated": true}` instead of the listed one.
+    them. If an earlier copy has taken effect, the status is 200, and the response has `"repeated": true`.
 
     **Compatibility.** Newer versions may add fields and values to responses; ignore those that you do not know. Unknown
     parameters and unknown fields in a request are rejected with 400. A number of 2^53 or more is sent as a string of
@@ -87,6 +87,7 @@ paths:
           in: query
           description: Make the key temporary, with this time to live.
           schema: {type: integer, format: int64, minimum: 1}
+        - {name: session, in: query, description: Remove the key when this session ends., schema: {type: string}}
         - name: type
           in: query
           description: >-
@@ -452,9 +453,36 @@ paths:
           description: One page of sessions.
           content: {application/json: {schema: {$ref: '#/components/schemas/SessionPage'}}}
         default: {$ref: '#/components/responses/Error'}
+    post:
+      operationId: openSession
+      tags: [locks]
+      summary: Open a session, for locks and temporary keys
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/SessionAction'}}}}
+      responses:
+        '201':
+          description: The session is open.
+          content: {application/json: {schema: {$ref: '#/components/schemas/OpenSession'}}}
+        default: {$ref: '#/components/responses/Error'}
 
   /v1/sessions/{session}:
     parameters: [{$ref: '#/components/parameters/session'}]
+    post:
+      operationId: renewSession
+      tags: [locks]
+      summary: Restart a session's time to live
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/SessionAction'}}}}
+      responses:
+        '200':
+          description: The session is still open.
+          content: {application/json: {schema: {$ref: '#/components/schemas/OpenSession'}}}
+        default: {$ref: '#/components/responses/Error'}
+    delete:
+      operationId: closeSession
+      tags: [locks]
+      summary: Close a session, which removes its keys and releases its locks
+      responses:
+        '204': {$ref: '#/components/responses/Done'}
+        default: {$ref: '#/components/responses/Error'}
     get:
       operationId: getSession
       tags: [locks]
@@ -1224,9 +1252,9 @@ components:
         - 404: it does not exist. 410: the history or the messages are no longer kept.
         - 409: it conflicts with what exists. 412: a condition is false.
         - 413: the value is too large. 414: the name is too long. 507: a quota, topic, disk or the memory is full.
-        - 503: retry after `Retry-After` seconds. Only this status can have a body of plain text.
+        - 503: retry after `Retry-After` seconds.
         - 504: no node answered in time; see `outcome`. 500: any other error.
-      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}, text/plain: {schema: {type: string}}}
+      content: {application/json: {schema: {$ref: '#/components/schemas/Error'}}}
     Done: {description: Done.}
     Created: {description: Created.}
     NotModified: {description: The ETag matches `If-None-Match`.}
@@ -1326,6 +1354,7 @@ components:
         missed: {type: integer, format: int64, description: 'For `TRIMMED`, the number of deleted messages.'}
         items: {type: array, items: {$ref: '#/components/schemas/Placement'}}
         branch: {type: string, enum: [then, else]}
+        queued: {type: boolean, description: 'For `LOCK_BY_OTHER`: the session keeps its place in the queue.'}
         path: {type: string, description: The key of a document that caused the error.}
         path_param: {$ref: '#/components/schemas/Param'}
         line: {type: integer, format: int64, nullable: true, description: The line of a document that caused the error.}
@@ -1430,7 +1459,7 @@ components:
 
         - `get`: none
         - `list`: [recursive]
-        - `put`: value, [ttl_ms or keep_ttl]
+        - `put`: value, [ttl_ms, keep_ttl or session]
         - `renew`: ttl_ms
         - `delete`: [recursive, absent_ok]
         - `increment`: [by]
@@ -1450,6 +1479,7 @@ components:
         value: {$ref: '#/components/schemas/Bytes'}
         ttl_ms: {type: integer, format: int64, minimum: 1}
         keep_ttl: {type: boolean, description: Keep the expiry. A missing key fails the transaction.}
+        session: {$ref: '#/components/schemas/Id'}
         recursive: {type: boolean}
         by: {type: integer, format: int64}
         token: {$ref: '#/components/schemas/Id'}
@@ -1469,7 +1499,7 @@ components:
       properties:
         index: {type: integer, format: int64, description: The new ETag of the keys that were written.}
         results: {type: array, nullable: true, items: {$ref: '#/components/schemas/OperationResult'}}
-        repeated: {type: boolean, description: 'Only with `once`: it had already happened, and `results` is null.'}
+        repeated: {type: boolean, description: 'Only with `once`: it had already happened. `results` is null if they were not kept.'}
         succeeded: {type: boolean, description: 'Only with `else`: whether the conditions were true.'}
     OperationResult:
       type: object
@@ -1569,10 +1599,11 @@ components:
     LockAction:
       type: object
       description: >-
-        `renew` and `release` need `session` and `token`. The other fields are for `acquire`, which needs `lease_ms`.
+        `renew` and `release` need `session` and `token`, and `withdraw` needs `session`. The other fields are for
+        `acquire`, which needs `lease_ms` or `session`.
       required: [do]
       properties:
-        do: {type: string, enum: [acquire, renew, release]}
+        do: {type: string, enum: [acquire, renew, release, withdraw]}
         lease_ms: {type: integer, format: int64}
         wait_ms: {type: integer, format: int64}
         shared: {type: boolean}
@@ -1586,7 +1617,19 @@ components:
       properties:
         token: {type: integer, format: int64, description: The fencing token.}
         session: {$ref: '#/components/schemas/Id'}
-        lease_ms: {type: integer, format: int64}
+        lease_ms: {type: integer, format: int64, nullable: true, description: Null if it lasts as long as the session.}
+    SessionAction:
+      type: object
+      required: [do]
+      properties:
+        do: {type: string, enum: [open, renew]}
+        ttl_ms: {type: integer, format: int64, description: For `open`.}
+    OpenSession:
+      type: object
+      required: [session, ttl_ms]
+      properties:
+        session: {$ref: '#/components/schemas/Id'}
+        ttl_ms: {type: integer, format: int64}
     Format: {type: string, enum: [json, jsonc, yaml, toml, env, properties, ini, plain-ini, php, mysql, systemd, consul, etcd]}
     LogAction:
       type: object

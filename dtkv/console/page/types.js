@@ -1,6 +1,6 @@
 // The types of keys, as the node reports them for each directory.
 
-import { parent } from './format.js';
+import { decoded, parent } from './format.js';
 import { read } from './stale.js';
 
 const REFRESH_MS = 30000;
@@ -95,7 +95,7 @@ export const describer = (path) => (path.endsWith('/') ? path : parent(path));
 /** The type that is recorded for a key. @param {string} path @param {Types | undefined} types of its directory */
 export function recordedType(path, types) {
   try {
-    return types?.keys.get(decodeURIComponent(path.slice(parent(path).length)));
+    return types?.keys.get(decoded(path.slice(parent(path).length)));
   } catch {
     return undefined; // Only a name that is text can be listed.
   }

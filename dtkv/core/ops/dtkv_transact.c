@@ -162,6 +162,37 @@ static int s_end_branch (dtkv_transact_t *self, const dtkv_context_t *context)
     return body->bytes > context->body_bytes_max ? DTKV_BATCH_TOO_LARGE : 0;
 }
 
+// Put a value that is followed by the reply up to the nested transaction, whose body becomes nil. A part
+// knows only its own results, and answers false to say so. A quota that lacks the space gets the plain value.
+static int s_put_with_results (const dtkv_transact_t *self, dtkv_context_t *context,
+                               const dtkv_request_t *request)
+{
+    dt_buffer_t *body = context->body;
+    const size_t body_at = body->bytes, bytes = self->levels[1].bin_at - self->reply_at;
+    int code = DTKV_OVER_QUOTA;
+    if (!context->part && bytes < PROTOCOL_KEPT_RESULTS_BYTES_MAX &&
+        request->value.bytes + bytes < context->limits->value_bytes_max) {
+        dt_buffer_t value = {0};
+        dt_buffer_append (&value, request->value.data, request->value.bytes);
+        dt_buffer_append (&value, body->data + self->reply_at, bytes);
+        msgpack_write_nil (&value);
+        dtkv_request_t longer = *request;
+        longer.value = dtkv_slice_of (&value);
+        code = dtkv_put_temp (context, &longer);
+        dt_buffer_deinit (&value);
+    }
+    if (code == DTKV_OVER_QUOTA && !(context->needs_figures && *context->needs_figures)) {
+        body->bytes = body_at;
+        dt_buffer_clear (context->why);
+        code = dtkv_put_temp (context, request);
+    }
+    if (context->part && !s_failed (PROTOCOL_PUT_TEMP, code)) {
+        body->bytes = body_at;
+        msgpack_write_bool (body, false);
+    }
+    return code;
+}
+
 static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
                             const dtkv_transaction_item_t *item)
 {
@@ -180,6 +211,10 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
     }
     if (code) {
         return dtkv_reply_nil (context, code);
+    }
+    if (number == PROTOCOL_PUT_TEMP && (request.flags & PROTOCOL_FLAG_WITH_RESULTS) &&
+        self->depth == 2 && context->tree->has_level_13) {
+        return s_put_with_results (self, context, &request);
     }
     context->tested = &self->tested;
     code = definition->write

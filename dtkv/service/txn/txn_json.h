@@ -15,6 +15,8 @@
 typedef enum { TXN_SPELLING_VERB, TXN_SPELLING_DO } txn_spelling_t;
 
 #define TXN_TTL_MS_MAX UINT64_C (3153600000000) // 100 years, which is the store's limit.
+#define TXN_SESSION_CONFLICT                                                                       \
+    "a key that has a session lasts as long as that; leave out ttl_ms and keep_ttl"
 #define TXN_TTL_CONFLICT                                                                           \
     "ttl_ms cannot be combined with keep_ttl; send keep_ttl on the condition that the key "        \
     "exists, and ttl_ms if it does not"

@@ -17,7 +17,7 @@ static const s_action_t s_actions[] = {
     {"position", TXN_POSITION, 3, {"do", "path", "offset", "topic_id"}},
     {"get", TXN_GET, 2, {"do", "path"}},
     {"list", TXN_LIST, 2, {"do", "path", "recursive"}},
-    {"put", TXN_PUT, 3, {"do", "path", "value", "keep_ttl", "ttl_ms"}},
+    {"put", TXN_PUT, 3, {"do", "path", "value", "keep_ttl", "ttl_ms", "session"}},
     {"renew", TXN_RENEW, 3, {"do", "path", "ttl_ms"}},
     {"delete", TXN_REMOVE, 2, {"do", "path", "recursive", "absent_ok"}},
     {"increment", TXN_INCREMENT, 2, {"do", "path", "by"}},
@@ -48,6 +48,7 @@ static const struct {
     {"topic_id", TXN_TOPIC_ID, TXN_NOTHING, 1, UINT64_MAX},
     {"keep_ttl", TXN_KEEP_TTL, TXN_NOTHING, 0, 1},
     {"ttl_ms", TXN_TTL, TXN_NOTHING, 1, TXN_TTL_MS_MAX},
+    {"session", TXN_ATTACH, TXN_NOTHING, 1, UINT64_MAX},
     {"recursive", TXN_RECURSIVE, TXN_NOTHING, 0, 1},
     {"absent_ok", TXN_ABSENT_OK, TXN_NOTHING, 0, 1},
     {"keep_existing", TXN_KEEP_EXISTING, TXN_NOTHING, 0, 1},
@@ -106,7 +107,9 @@ static bool s_read_operation (txn_reader_t *self, json_t *object, const s_action
         return false;
     }
     if (txn_conflict (item)) {
-        return service_json_fail (&self->problem, TXN_TTL_CONFLICT);
+        return service_json_fail (&self->problem, "%s",
+                                  txn_has (item, TXN_ATTACH) ? TXN_SESSION_CONFLICT
+                                                             : TXN_TTL_CONFLICT);
     }
     if (by) {
         json_int_t delta;
