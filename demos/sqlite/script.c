@@ -80,6 +80,21 @@ static bool s_is (const reader_t *self, const char *pattern)
     return sqlite3_strlike (pattern, self->head, 0) == 0;
 }
 
+// Whether the statement is this word with nothing but a mode and TRANSACTION after it. More text is the next
+// statement, after a forgotten semicolon. It stays in the request, which the node then refuses as a whole.
+static bool s_is_bare (const reader_t *self, const char *word)
+{
+    static const char *const modes[] = {"", "DEFERRED ", "IMMEDIATE ", "EXCLUSIVE "};
+    bool is = false;
+    for (size_t i = 0; i < (strcmp (word, "BEGIN") == 0 ? 8 : 2); i++) {
+        char pattern[HEAD_BYTES];
+        sqlite3_snprintf (sizeof pattern, pattern, "%s %s%s", word, modes[i / 2],
+                          i % 2 ? "TRANSACTION " : "");
+        is |= s_is (self, pattern);
+    }
+    return is;
+}
+
 static bool s_read_statement (reader_t *self, int byte)
 {
     const size_t start = self->bytes - 1;
@@ -90,17 +105,18 @@ static bool s_read_statement (reader_t *self, int byte)
             is_whole = s_read_words (self, s_next (self));
         }
     } else if (s_is (self, "BEGIN %") && self->depth == 0) {
-        self->bytes = self->begin = start;
+        self->begin = start;
+        self->bytes = s_is_bare (self, "BEGIN") ? start : self->bytes;
         self->depth = 1;
     } else if (s_is (self, "SAVEPOINT%")) { // The node refuses the request that it is a part of.
         self->begin = self->depth++ == 0 ? start : self->begin;
     } else if (s_is (self, "RELEASE%") && self->depth > 0) {
         self->depth--;
     } else if ((s_is (self, "COMMIT %") || s_is (self, "END %")) && self->depth > 0) {
-        self->bytes = start;
+        self->bytes = s_is_bare (self, "COMMIT") || s_is_bare (self, "END") ? start : self->bytes;
         self->depth = 0;
     } else if (s_is (self, "ROLLBACK %") && !s_is (self, "% TO%") && self->depth > 0) {
-        self->bytes = self->begin;
+        self->bytes = s_is_bare (self, "ROLLBACK") ? self->begin : self->bytes;
         self->depth = 0;
     }
     return is_whole;
