@@ -128,6 +128,17 @@ def test_a_job_that_needs_longer_than_its_lease_loses_no_attempt(workspace: Work
     for_each_kind(workspace, "4s", give_back_twice)
 
 
+def test_a_job_that_just_fits_its_lease_crosses_the_link_once(workspace: Workspace) -> None:
+    def try_out(bench: Bench) -> None:
+        publish_large(bench)
+        with thin_link(bench.node) as link, bench.worker(via=link.address, ttl=10):
+            bench.is_finished(1)
+            carried = sum(link.carried("client", "server"))
+            check(carried < 1.1 * JOB_BYTES, f"{bench.kind} has received {carried} bytes")
+
+    for_each_kind(workspace, "9s", try_out)
+
+
 def test_a_job_for_one_of_several_queues_loses_no_attempt(workspace: Workspace) -> None:
     def try_out(bench: Bench) -> None:
         bench.add(f"{bench.kind}-later")

@@ -57,6 +57,7 @@ const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not
  * @property {bigint} [client] the client id to send, if it is not that of the write's session or of the core
  * @property {number} [timeout] in ms
  * @property {() => boolean} [persists] while true, the timeout restarts; a write keeps its number, so it learns what it has done
+ * @property {boolean} [isComing] its reply is known to have data, which may be large
  * @property {boolean} [patient] the timeout restarts while its link is backed up
  * @property {Map<number, unknown>} [options] of the protocol
  * @property {(reply: Reply) => void} [push] many replies come, until one has a code

@@ -72,12 +72,15 @@ export class Silence {
   /**
    * May a large message explain why nothing has arrived since the link's ping? Node.js cannot see a reply that has
    * partly arrived, so a second connection shows whether the node runs. A connection that a proxy has swallowed looks
-   * the same, so only a call that has been cut off before waits, and only on a link that has worked since.
+   * the same, so only a call that has been cut off before waits, and only on a link that has worked since. The read
+   * of a job that is already held waits at once, because its lease leaves no time for two transfers.
    */
   isCrossing() {
     const [link, { now }] = [this.#link, this.#core.alarms];
     const calls = [...link.flight.values()];
-    const isRepeating = calls.some(({ cutOffAt }) => cutOffAt <= link.heard);
+    const isRepeating = calls.some(
+      ({ cutOffAt, request }) => cutOffAt <= link.heard || request.isComing,
+    );
     const mayReceive = calls.some(
       ({ request, leftAt, due }) =>
         leftAt <= link.pinged &&

@@ -269,7 +269,8 @@ export class Take {
     const [body, timeout] = [encode([this.path, ...rest]), this.#options.timeout + wait];
     const write = operation !== protocol.TAKE_READ;
     const request = { operation, body, paths: [this.path], write, timeout, persists };
-    const reply = await this.#client.request({ ...request, patient: !write }, signal);
+    const reading = { patient: !write, isComing: !write && this.#keeper !== undefined };
+    const reply = await this.#client.request({ ...request, ...reading }, signal);
     if (reply.code) throw refusal(reply, this.path);
     return reply.body;
   }
