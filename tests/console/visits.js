@@ -18,6 +18,7 @@ async function showSecrets() {
 
 async function isAllGone() {
   await page.getByLabel('Token').waitFor();
+  assert.doesNotMatch(page.url(), /shop/);
   assert.doesNotMatch(await everything(), /hunter|shop|dtt_\w|<dialog|Undo/);
 }
 

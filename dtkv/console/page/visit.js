@@ -32,6 +32,8 @@ export function restart(isKept = () => false) {
   for (const name of storage.names()) if (!isKept(name)) storage.remove(name);
   // A node that hangs delays the reload.
   document.body.hidden = true;
+  // The address names a key of the user who has left.
+  if (!isKept('key')) window.history.replaceState(null, '', location.pathname);
   document.querySelectorAll('dialog, main, #toasts > *, #account').forEach((part) => part.remove());
   location.reload();
 }
