@@ -135,12 +135,12 @@ def test_a_repetition_has_the_results_of_the_first_copy(workspace):
         if turn == 1:
             node.ctl("move-subtree", "app", "--to", "new")
 
+    ask.simple = None
     number = {"once": "once/kept", "sequence": 1}
     first = ask(200, "POST transaction", {"then": [count]}, **number)
     node.ctl("snapshot", "take")
-    node.restart()
+    node.restart(console=f"tcp://{ask.http.address}")
     node.ctl("move-subtree", "app", "--to", "parent")
-    ask = Program(node)
     check_equal(
         ask(200, "POST transaction", {"then": [count]}, **number)["results"], first["results"]
     )

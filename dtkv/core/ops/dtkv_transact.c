@@ -213,7 +213,7 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
         return dtkv_reply_nil (context, code);
     }
     if (number == PROTOCOL_PUT_TEMP && (request.flags & PROTOCOL_FLAG_WITH_RESULTS) &&
-        self->depth == 2 && context->tree->has_level_13) {
+        (self->depth == 2 || context->part) && context->tree->has_level_13) {
         return s_put_with_results (self, context, &request);
     }
     context->tested = &self->tested;
