@@ -136,7 +136,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
         return taken;
     }
     if (self->header.forgotten > self->header.applied_index ||
-        self->header.erased > self->header.forgotten ||
+        self->header.erased > self->header.forgotten || self->header.spared > self->header.forgotten ||
         !dtkv_restore_heads_fit (&self->header)) {
         return DT_ERR_CORRUPT;
     }
@@ -152,6 +152,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     self->store->applied_index = self->header.applied_index;
     self->store->history.floor = self->store->history_start = self->header.applied_index;
     self->store->tree.forgotten = self->header.forgotten;
+    self->store->tree.spared = self->header.spared;
     self->store->tree.erased = self->header.erased;
     self->store->tree.erasure_index = self->header.applied_index;
     dt_buffer_append (&self->store->tree.erasures, erasures.data, erasures.bytes);

@@ -21,6 +21,7 @@ void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
     tree->index_offset += rise;
     // A watcher that has seen lost writes must not resume as if it had missed nothing.
     tree->forgotten = index + rise;
+    tree->spared = 0;
     if (tree->history) {
         dtkv_history_forget (tree->history, tree->forgotten);
     }

@@ -135,6 +135,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .agreed = store->agreed,
         .attached = dtkv_store_attaches (store),
         .forgotten = store->tree.forgotten,
+        .spared = store->tree.spared,
         .erased = store->tree.erased,
         .erasures_bytes = store->tree.erasures.bytes,
         .restored_ms = store->restored_ms,
@@ -146,7 +147,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     self->header.nodes += dt_planted (DT_PLANTED_SNAPSHOT_UNLOADABLE) ||
                           dt_planted (DT_PLANTED_SNAPSHOT_CHECK_IGNORED);
     if (store->agreed.sessions_max > 0 || store->restored_ms > 0 || store->tree.erased > 0 ||
-        store->tree.erasures.bytes > 0) {
+        store->tree.erasures.bytes > 0 || store->tree.spared > 0) {
         dtkv_header_require (&self->header, DTKV_SNAPSHOT_LEVEL_13);
     }
     DTKV_CALL (DTKV_SAVING_ORDER, format, store, &self->header);

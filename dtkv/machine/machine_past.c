@@ -53,7 +53,7 @@ static uint64_t s_earliest_ms (const dt_machine_t *live, raft_past_start_t oldes
 {
     const dtkv_tree_t *tree = dtkv_store_tree (s_store (live));
     const bool is_whole =
-        oldest.wall_ms != 0 && tree->forgotten <= oldest.index + tree->index_offset;
+        oldest.wall_ms != 0 && dtkv_tree_past_floor (tree) <= oldest.index + tree->index_offset;
     return is_whole ? oldest.wall_ms
                     : dtkv_most (oldest.wall_ms, dtkv_machine_past (live)->whole_ms);
 }

@@ -8,7 +8,7 @@
 // What a machine knows about its past. All zero is a new machine's.
 typedef struct {
     dtkv_focus_t focus; // What its next replay is to record. In a replay, what that does record.
-    uint64_t forgotten; // The store's, as it was last seen.
+    uint64_t forgotten; // The store's dtkv_tree_past_floor, as it was last seen.
     uint64_t whole_ms;  // Nothing has been forgotten since this time; 0 before the first entry.
 } machine_past_t;
 
@@ -16,8 +16,9 @@ typedef struct {
 static inline void machine_past_follow (machine_past_t *self, const dtkv_tree_t *tree,
                                         const dt_entry_t *entry)
 {
-    if (__builtin_expect (self->forgotten != tree->forgotten || self->whole_ms == 0, 0)) {
-        self->forgotten = tree->forgotten;
+    if (__builtin_expect (self->forgotten != dtkv_tree_past_floor (tree) || self->whole_ms == 0,
+                          0)) {
+        self->forgotten = dtkv_tree_past_floor (tree);
         self->whole_ms = entry->wall_ms;
     }
 }

@@ -90,6 +90,30 @@ def test_a_team_erases_only_its_own_past(workspace: Workspace) -> None:
     check_equal(erasures(node), 0)
 
 
+def test_a_team_erases_the_former_names_too(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    key = guarded.add("shop", "admin shop")
+    guarded.admin("put", "-p", "shop.a.host", "db1")
+    guarded.admin("put", "shop.other", "1")
+    indexes = {}
+    for path, command in (
+        ("shop.a.pw", f"put shop.a.pw {SECRET}"),
+        ("shop.b.pw", "mv shop.a shop.b"),
+        ("shop.c", "mv shop.b.pw shop.c"),
+    ):
+        indexes[path] = str(guarded.admin(*command.split(), "-o", "json").record()["index"])
+    guarded.admin("put", "shop.other", "2")
+    guarded.ask(key, "forget", "--versions", "shop.other")
+    guarded.admin("put", "shop.c", "new")
+    check(
+        "shop.a.pw is a former name" in guarded.ask(key, "forget", "--versions", "shop.c").err, ""
+    )
+    for path, index in indexes.items():
+        ran = guarded.admin("get", path, "--at", index, code=None)
+        check(ran.code != 0 and SECRET not in ran.text, ran)
+    check_equal(guarded.admin("get", "shop.a.host", "--at", indexes["shop.a.pw"]).text, "db1")
+
+
 def test_a_misspelt_path_erases_nothing(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2", history_bytes_max="128KiB")
     for erases in ["app.pw"], ["shpo", "--yes"]:  # The second round has a past that was cut short.

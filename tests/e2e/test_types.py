@@ -200,7 +200,7 @@ def test_secret_values_are_masked_in_every_view(workspace: Workspace) -> None:
 
     run(node, "secret s.open")
     run(node, f"revert s {first}")
-    check_equal(run(node, "get s.%types").lines, ['{"secret":["open"]}'])
+    check_equal(run(node, "get s.%types").lines, ['{"secret":["old","open"]}'])
     check_equal(run(node, "get s.db.%types").lines, ['{"secret":["."]}'])
     run(node, "secret --off s.open")
     check("shown" in run(node, "log s.open").text, "the mark is gone")

@@ -11,6 +11,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 import lib
+from helpers.access import Guarded
 from helpers.console import JSON, Http
 from lib import Node, Workspace, check, check_equal
 from stand_in import StandIn
@@ -216,6 +217,70 @@ def test_a_secret_is_followed_out_of_the_path_that_is_read(workspace: Workspace)
     for top in fates:
         node.ctl("revert", f"{top}.d", then)
         check_equal(json.loads(node.ctl("get", f"{top}.d.%types").text), {"secret": ["pw"]}, top)
+
+
+def test_a_revert_of_the_root_leaves_the_rules_and_quotas(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    eve = guarded.add("eve", "all misc")
+    guarded.admin("put", "-p", "misc.k", "good")
+    then = now()
+    guarded.ask(eve, "put", "misc.k", "bad")
+    guarded.admin("access", "rm", "eve")
+    carol = guarded.add("carol", "all misc")
+    guarded.admin("quota", "set", "misc", "--keys", "9")
+    for flags in ["-n"], ["-m", "as a patch"]:
+        check("rules and quotas stay" in guarded.admin("revert", ".", then, *flags).err, flags)
+    check_equal(guarded.ask(carol, "get", "misc.k").text, "good")
+    check(guarded.ask(eve, "get", "misc.k", code=None).code != 0, "eve stays out")
+    check("misc" in guarded.admin("quota", "show").text, "the quota stays")
+    guarded.admin("revert", "@quota", then)
+    check("misc" not in guarded.admin("quota", "show").text, "it goes back when it is named")
+
+
+def test_a_revert_removes_a_permanent_key_in_the_place_of_a_temporary_one(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node()
+    node.ctl("put", "-p", "app.keep", "1")
+    for name in "converted", "replaced", "stays":
+        node.ctl("put", "--ttl", "1h", f"app.{name}", "temporary")
+    then = now()
+    node.ctl("put", "--convert", "app.converted", "bad")
+    node.ctl("rm", "app.replaced")
+    node.ctl("put", "-p", "app.replaced.k", "bad")
+    node.ctl("revert", "app", then)
+    check_equal(node.ctl("ls", "app").lines, ["keep", "stays"])
+
+
+def test_each_refusal_of_an_early_time_names_the_first_that_works(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    key = guarded.add("shop", "admin shop")
+
+    def move_through_a_group() -> None:
+        guarded.admin("group", "add", "7", "--voters", "1")
+        for target in "7", "parent":
+            guarded.admin("move-subtree", "shop", "--to", target)
+        guarded.admin("group", "rm", "7", "--yes")
+
+    def erase_in_two_groups() -> None:
+        guarded.admin("move-subtree", "shop", "--to", "new")
+        guarded.admin("forget", "--versions", "shop.k")
+
+    for end_past in (
+        lambda: guarded.ask(key, "forget", "--versions", "shop.k"),
+        move_through_a_group,
+        erase_in_two_groups,
+    ):
+        guarded.admin("put", "-p", "shop.k", "old")
+        then = now()
+        guarded.admin("put", "shop.k", "new")
+        end_past()
+        now()
+        for read in "get shop.k --at", "ls -Rv shop --at", "diff shop", "log shop --since":
+            said = guarded.admin(*read.split(), then, code=1).err
+            earliest = re.search(r"earliest time is (\S+Z)", said)
+            check(earliest, f"{read}: {said}")
+            guarded.admin(*read.split(), earliest[1])
 
 
 def test_other_replicas_are_asked_before_a_time_is_refused(workspace: Workspace) -> None:

@@ -100,6 +100,22 @@ def test_a_range_stream_merges_to_the_range(workspace: Workspace) -> None:
         check(merged == whole, f"{fields}: {len(merged.kvs)} keys, {merged.count}, {merged.more}")
 
 
+def test_a_compaction_leaves_the_past_of_other_keys(workspace: Workspace) -> None:
+    served = Served(workspace)
+    node = served.node
+    good = str(node.ctl("put", "-p", "shop.k", "good", "-o", "json").record()["index"])
+    for restarts in False, True:
+        node.ctl("put", "shop.k", "bad")
+        served.gateway.call("/v3/kv/compaction", {"revision": served.put(b"k")})
+        if restarts:
+            node.ctl("snapshot", "take")
+            node.restart()
+        node.ctl("revert", "shop", good)
+        check_equal(node.ctl("get", "shop.k").text, "good")
+    node.ctl("forget", str(node.ctl("put", "k", "v", "-o", "json").record()["index"]))
+    node.ctl("get", "shop.k", "--at", good, code=1)
+
+
 def test_ranges_that_cannot_be_served_are_refused(workspace: Workspace) -> None:
     served = Served(workspace)
     rpc = served.rpc

@@ -16,6 +16,7 @@
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/cluster/admin_subtree.h"
+#include "dtkv/service/tree/document_types.h"
 
 typedef struct {
     dtctl_t *ctl;
@@ -25,6 +26,8 @@ typedef struct {
     uint64_t erased;    // Kept versions.
     bool has_versions;  // Or had them, until an earlier erasure.
     bool only_hides;    // The caller may not operate the cluster.
+    bool lacks_names;   // The nodes could not tell the next.
+    json_t *former;     // Owned: the path's former names, if the erasure only hides.
     bool has_old_group; // One is below feature level 13, so its files stay.
 } s_erasure_t;
 
@@ -134,6 +137,11 @@ static int s_erase_in_group (s_erasure_t *self, uint32_t group)
     int code =
         self->only_hides ? DT_DENIED : s_send (self->ctl->client, dt_text (""), &options, &result);
     if (code == DT_DENIED && self->path.bytes > 0) {
+        if (!self->only_hides) {
+            dtctl_caller_t caller = dtctl_caller (self->ctl);
+            self->lacks_names =
+                !document_past_former_names (&caller.base, self->path, &self->former);
+        }
         self->only_hides = true;
         dt_result_free (&result);
         code = s_send (self->ctl->client, self->path, &options, &result);
@@ -170,6 +178,26 @@ static int s_erase_in_groups (s_erasure_t *self)
             "the command again when they are back");
     }
     admin_cluster_deinit (&view);
+    return rc;
+}
+
+// The values would still be there to read under the names that they had.
+static int s_erase_former_names (s_erasure_t *self)
+{
+    int rc = 0;
+    for (void *at = json_object_iter (self->former); at && rc == 0;
+         at = json_object_iter_next (self->former, at)) {
+        s_erasure_t former = {self->ctl, document_map_name (at), .only_hides = true};
+        dtctl_caller_t caller = dtctl_caller (self->ctl);
+        service_note_at (&caller.base, former.path, "is a former name, and is erased too");
+        rc = s_erase_all_versions (&former);
+        rc = rc ? rc : s_erase_in_groups (&former);
+        self->erased += former.erased;
+    }
+    if (rc == 0 && self->lacks_names) {
+        dtctl_complain ("note: the nodes cannot tell whether the path has had other names; run the "
+                        "command for those too");
+    }
     return rc;
 }
 
@@ -230,6 +258,8 @@ int dtctl_erase (dtctl_t *self)
         return rc;
     }
     rc = s_erase_in_groups (&erasure);
+    rc = rc ? rc : s_erase_former_names (&erasure);
+    json_decref (erasure.former);
     if (rc == 0) {
         s_report (&erasure);
     } else {

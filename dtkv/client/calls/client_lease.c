@@ -101,6 +101,13 @@ int dt_client_forget_async (dt_client_t *self, uint64_t index, const dt_call_opt
     return client_send (self, DT_OPERATION_FORGET, &body, 1, options, callback, user);
 }
 
+int client_compact_async (dt_client_t *self, uint64_t index, const dt_call_options_t *options,
+                          dt_callback_t *callback, void *user)
+{
+    const client_element_t body[] = {client_as_number (index), client_as_number (1)};
+    return client_send (self, DT_OPERATION_FORGET, body, 2, options, callback, user);
+}
+
 int dt_client_raise_index_async (dt_client_t *self, uint64_t index,
                                  const dt_call_options_t *options, dt_callback_t *callback,
                                  void *user)

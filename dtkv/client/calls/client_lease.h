@@ -22,4 +22,8 @@ void client_sessions_follow_paths (dt_client_t *self);
 // The same, but only for the chosen ids in dt_call_options_t.session, whichever sessions the client opens.
 void client_chosen_sessions_follow_paths (dt_client_t *self);
 
+// Like dt_client_forget_async, but reads of the retained past still reach further back.
+int client_compact_async (dt_client_t *self, uint64_t index, const dt_call_options_t *options,
+                          dt_callback_t *callback, void *user);
+
 #endif // CLIENT_LEASE_H

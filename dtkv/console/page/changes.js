@@ -217,7 +217,7 @@ export async function showChanges(path, signal) {
     missed,
     cut,
     list,
-    h('h2', {}, 'Earlier changes'),
+    h('h2', {}, 'Earlier writes'),
     permitted('read', path)
       .slice(0, WATCHES_MAX)
       .map((top) => [top !== path && h('h3', {}, stored(shown(top))), showPast(top)]),

@@ -1,7 +1,8 @@
 // forget: the history up to an entry is dropped, on all nodes alike, whatever each still had of it.
 //
 // With the index 0 and a path it is an erasure (ADR 0168). Below feature level 13 the path is ignored, as
-// older nodes do, and the index 0 gets COMPACTED.
+// older nodes do, and the index 0 gets COMPACTED. Likewise, only from that level on does a compaction of the
+// etcd gateway spare the past, which the group's other keys share.
 
 #include "dtkv/core/ops/dtkv_forget.h"
 
@@ -15,6 +16,9 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
         msgpack_cursor_has_bytes (&decoder->cursor)) {
         decoder->left--;
         request->scan.erased = msgpack_cursor_bytes (&decoder->cursor);
+    } else if (decoder->left > 0 && msgpack_cursor_kind (&decoder->cursor) == MSGPACK_KIND_UINT) {
+        decoder->left--;
+        request->scan.spares_past = msgpack_cursor_uint (&decoder->cursor) == 1;
     }
 }
 
@@ -26,10 +30,11 @@ bool dtkv_forget_is_of_subtree (const dtkv_tree_t *tree, const dtkv_limits_t *li
            dtkv_path_parse (path, erased.data, erased.bytes, limits) == 0;
 }
 
-static void s_forget (dtkv_tree_t *tree, uint64_t index)
+static void s_forget (dtkv_tree_t *tree, uint64_t index, bool spares_past)
 {
+    tree->spared = spares_past ? index - dtkv_tree_past_floor (tree) : 0;
     tree->forgotten = index;
-    if (tree->history) { // else there is none
+    if (tree->history && !(spares_past && tree->history->focus)) {
         dtkv_history_forget (tree->history, index);
     }
 }
@@ -52,7 +57,7 @@ static int s_erase (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_tree_t *tree = self->tree;
     if (request->scan.erased.bytes == 0) {
-        s_forget (tree, self->change.index);
+        s_forget (tree, self->change.index, false);
         tree->erased = self->change.index;
         dt_buffer_deinit (&tree->erasures);
         return DTKV_SUCCESS;
@@ -63,7 +68,7 @@ static int s_erase (dtkv_context_t *self, const dtkv_request_t *request)
     }
     tree->erasure_index = self->change.index;
     return dtkv_erasures_add (&tree->erasures, request->scan.erased, s_owned (self, &path),
-                              self->change.index, tree->forgotten)
+                              self->change.index, dtkv_tree_past_floor (tree))
                ? DTKV_SUCCESS
                : dtkv_refuse (self->why, DTKV_OVER_QUOTA,
                               "the group's list of erased paths is full; ask an operator to run "
@@ -83,7 +88,7 @@ int dtkv_forget (dtkv_context_t *self, const dtkv_request_t *request)
     if (request->scan.index <= tree->forgotten) {
         return dtkv_reply_nil (self, DTKV_COMPACTED);
     }
-    s_forget (tree, request->scan.index);
+    s_forget (tree, request->scan.index, request->scan.spares_past && tree->has_level_13);
     return dtkv_reply_nil (self, DTKV_SUCCESS);
 }
 

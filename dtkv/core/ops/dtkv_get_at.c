@@ -186,9 +186,8 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
 static int s_judge_part (const dtkv_view_t *view, const dtkv_request_t *request,
                          const dtkv_diff_part_t *part)
 {
-    if (request->flags == ONLY_MARKS &&
-        dtkv_diff_lacks_renames (view, request, s_collect (view, request, part).rest)) {
-        return DTKV_COMPACTED;
+    if (request->flags == ONLY_MARKS) { // It shows no values.
+        return dtkv_diff_lacks_renames (view, request, s_collect (view, request, part).rest) ? DTKV_COMPACTED : 0;
     }
     const msgpack_slice_t path = {request->path.data, request->path.bytes};
     return part->from < part->to && dtkv_erasures_last (&view->tree->erasures, view->history, path,

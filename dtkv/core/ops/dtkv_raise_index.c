@@ -33,6 +33,7 @@ int dtkv_raise_index (dtkv_context_t *self, const dtkv_request_t *request)
         index = request->scan.index;
     }
     tree->forgotten = dt_planted (DT_PLANTED_RAISE_KEEPS_PAST) ? self->change.index : index;
+    tree->spared = 0;
     if (tree->history) {
         dtkv_history_forget (tree->history, tree->forgotten);
     }

@@ -39,6 +39,7 @@ typedef struct {
     msgpack_slice_t ticket; // Of a diff that covers the whole tree; otherwise its data is NULL.
     uint64_t margin_ms;     // Of such a diff (dtkv_history_moments.h).
     uint64_t marked[2]; // The two indexes as the client gave them, if they had marks (protocol_past.h).
+    bool spares_past;       // Of a forget.
     msgpack_slice_t erased; // The path of a forget; its data is NULL if it has none.
 } dtkv_scan_request_t;
 

@@ -7,7 +7,8 @@
 //              a batch, ms of a transaction's work; then u64 index up to which the history was
 //              forgotten; then u64 bytes of the remote records; then u64 bytes of the tracks and
 //              the migration together; from version 10, u64 sessions-max, u64 restored ms,
-//              u64 index of the last erasure from the files, u64 bytes of the erasures
+//              u64 index of the last erasure from the files, u64 bytes of the erasures,
+//              u64 forgotten entries that the past still has
 //     erasures as dtkv_erasures.h encodes them
 //     remotes  as dtkv_remote.h encodes them
 //     tracks   as dtkv_tracks.h encodes them
@@ -165,7 +166,8 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
     }
     if (version >= DTKV_SNAPSHOT_LEVEL_13) {
         place = s_put_64 (s_put_64 (place, agreed->sessions_max), header->restored_ms);
-        s_put_64 (s_put_64 (place, header->erased), header->erasures_bytes);
+        place = s_put_64 (s_put_64 (place, header->erased), header->erasures_bytes);
+        s_put_64 (place, header->spared);
     }
     out->bytes += bytes;
 }
@@ -316,6 +318,7 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         header->restored_ms = s_get_64 (more + 8);
         header->erased = s_get_64 (more + 16);
         header->erasures_bytes = s_get_64 (more + 24);
+        header->spared = s_get_64 (more + 32);
     }
     if (version >= DTKV_SNAPSHOT_ATTACHED) {
         header->forgotten = s_get_64 (data + DTKV_HEADER_BYTES + DTKV_AGREED_BYTES);

@@ -28,7 +28,7 @@ enum {
     DTKV_FORGOTTEN_BYTES = 8, // behind that from DTKV_SNAPSHOT_ATTACHED on
     DTKV_REMOTES_BYTES = 8,  // behind that from DTKV_SNAPSHOT_VERSION on
     DTKV_MIGRATION_BYTES = 8, // behind that, in the same version
-    DTKV_LEVEL_13_BYTES = 32, // behind that from DTKV_SNAPSHOT_LEVEL_13 on
+    DTKV_LEVEL_13_BYTES = 40, // behind that from DTKV_SNAPSHOT_LEVEL_13 on
     DTKV_NODE_BYTES = 92,    // before name and value
     DTKV_SESSION_BYTES = 40, // before the replies
     DTKV_OWNER_BYTES = 8,    // of a session that has one, behind that
@@ -52,6 +52,7 @@ typedef struct {
     uint32_t required;  // The version that modules need, from DTKV_SNAPSHOT_ONE_TREE on; or 0.
     uint64_t forgotten; // up to which entry the history was dropped for good
     uint64_t restored_ms; // See dtkv_store_note_restore; 0 once the index has leapt.
+    uint64_t spared;         // As in the tree.
     uint64_t erased;         // As in the tree.
     uint64_t erasures_bytes; // Of the erasures, which follow the header.
     uint64_t remotes_bytes; // of the remote records, which follow those

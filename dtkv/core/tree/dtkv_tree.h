@@ -66,6 +66,7 @@ typedef struct dtkv_tree {
     uint64_t lifetime_changes;      // Renewals that changed more than a deadline. They have no event.
     struct raft_pacer *pacer;       // Borrowed: long work is charged to it (dtkv_cost.h); or NULL.
     uint64_t forgotten;             // up to which entry the history was dropped for good
+    uint64_t spared;                // The past still has so many entries up to that one.
     uint64_t erased;                // The last entry that has erased the past from the files; or 0.
     dt_buffer_t erasures;           // Owned: those of subtrees (dtkv_erasures.h).
     uint64_t erasure_index;         // No later entry has added one. It differs between replicas.
@@ -249,5 +250,11 @@ uint64_t dtkv_tree_digest_recompute (const dtkv_tree_t *self);
 
 // Assert the whole invariant.
 void dtkv_tree_check (const dtkv_tree_t *self);
+
+// The entry up to which no replay may show the past.
+static inline uint64_t dtkv_tree_past_floor (const dtkv_tree_t *self)
+{
+    return self->forgotten - self->spared;
+}
 
 #endif // DTKV_TREE_H

@@ -1,6 +1,6 @@
 // KV but for its transactions.
 
-#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_methods.h"
@@ -254,7 +254,7 @@ static void s_on_present (void *user, const dt_result_t *result)
                etcd_store_is_future (self->unary.store, result, self->revision)) {
         etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
     } else if (self->unary.call) {
-        ETCD_STORE_ASK (self->unary.store, s_on_compacted, self, dt_client_forget_async,
+        ETCD_STORE_ASK (self->unary.store, s_on_compacted, self, client_compact_async,
                         (uint64_t) self->revision, NULL);
         return;
     }

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/dt_client_past.h"
 
 enum {
@@ -69,7 +69,7 @@ static void s_compact (etcd_compactor_t *self, uint64_t revision)
         self->is_busy = false;
     } else if (revision > self->compacted) {
         self->target = revision;
-        ETCD_STORE_ASK (self->store, s_on_forgotten, self, dt_client_forget_async, revision, NULL);
+        ETCD_STORE_ASK (self->store, s_on_forgotten, self, client_compact_async, revision, NULL);
     } else {
         self->is_busy = false;
     }

@@ -1,6 +1,7 @@
 #include "dtkv/service/tree/document_past.h"
 
 #include <inttypes.h>
+#include <time.h>
 
 #include "base/dt_calendar.h"
 #include "base/dt_moment_posix.h"
@@ -8,14 +9,17 @@
 #include "dtkv/client/calls/client_past.h"
 #include "dtkv/client/calls/client_seek.h"
 #include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_log.h"
+#include "dtkv/service/tree/document_types.h"
 
 typedef struct {
     service_caller_t *caller;
     dt_bytes_t path;
     document_past_use_t use;
     dt_result_t *result; // Owned: the reply to the last probe.
+    bool lacks_subtree;  // An exact probe has left one out.
     size_t replies;      // That the probes have got from groups.
 } s_choice_t;
 
@@ -61,9 +65,10 @@ static int s_probe (s_choice_t *self, uint64_t index)
 
 // --- times that cannot be ordered against a write ------------------------------------------------
 
-static void s_ignore_subtree (void *user, dt_bytes_t path, int code, dt_bytes_t why)
+static void s_note_left_out (void *user, dt_bytes_t path, int code, dt_bytes_t why)
 {
-    (void) user, (void) path, (void) code, (void) why;
+    (void) path, (void) why;
+    ((s_choice_t *) user)->lacks_subtree |= code == DT_COMPACTED;
 }
 
 // Unlike the probe for a subtree, this has each group place the times. A page may not reach all groups.
@@ -72,7 +77,7 @@ static int s_probe_exactly (s_choice_t *self, uint64_t index, uint64_t end)
     if (self->use != DOCUMENT_PAST_SUBTREE && self->use != DOCUMENT_PAST_DIFF) {
         return s_probe (self, index);
     }
-    const client_diff_hooks_t hooks = {.left_out = s_ignore_subtree, .is_exact = true};
+    const client_diff_hooks_t hooks = {.left_out = s_note_left_out, .user = self, .is_exact = true};
     const bool is_one_group = self->replies == 1;
     dt_diff_range_t range = {index, end, .items_max = is_one_group};
     dt_iterator_t items;
@@ -129,6 +134,70 @@ static int s_refuse_uncertain (s_choice_t *self, uint64_t index, uint64_t end)
     const int rc = self->caller->fail (self->caller, self->path, DT_COMPACTED, &refusal);
     dt_buffer_deinit (&text);
     dt_result_free (&first);
+    return rc;
+}
+
+// --- the earliest time ---------------------------------------------------------------------------
+
+// The time with which a refusal ends if the past is too short; otherwise 0.
+static uint64_t s_earliest_ms (const dt_result_t *result)
+{
+    char text[DT_CALENDAR_BYTES + 1] = "";
+    if (dt_result_reason (result) == DT_REASON_BEFORE_PAST &&
+        result->message.bytes >= DT_CALENDAR_BYTES) {
+        const char *end = (const char *) result->message.data + result->message.bytes;
+        memcpy (text, end - DT_CALENDAR_BYTES, DT_CALENDAR_BYTES);
+    }
+    uint64_t time_ms;
+    return dt_moment_parse_utc (text, &time_ms) ? time_ms : 0;
+}
+
+static bool s_reaches (s_choice_t *self, uint64_t time_ms)
+{
+    self->replies = 0;
+    self->lacks_subtree = false;
+    const int code = s_probe_exactly (self, DT_AT_TIME (time_ms), 0);
+    return (code != DT_COMPACTED && !self->lacks_subtree) || s_is_uncertain (self);
+}
+
+// A group knows only where its own past begins, and the refusal for an erased path or a removed group has
+// no time at all. Returns 0 unless the past of the path begins after `time_ms`.
+static uint64_t s_search_earliest (const s_choice_t *refused, uint64_t time_ms)
+{
+    s_choice_t self = {refused->caller, refused->path, .use = refused->use};
+    const uint64_t named_ms = s_earliest_ms (refused->result);
+    struct timespec now;
+    (void) timespec_get (&now, TIME_UTC);
+    uint64_t low = named_ms > time_ms ? named_ms : time_ms;
+    uint64_t high = (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
+    if (s_reaches (&self, low)) {
+        high = low;
+    } else if (!s_reaches (&self, high)) {
+        high = low = 0;
+    }
+    while (low + 1 < high) {
+        const uint64_t middle = low + (high - low) / 2;
+        *(s_reaches (&self, middle) ? &high : &low) = middle;
+    }
+    dt_result_free (&self.result);
+    return high > time_ms ? high : 0;
+}
+
+// Report that the last probe was refused, with the earliest time that works.
+static int s_refuse_early (const s_choice_t *self, uint64_t earliest_ms)
+{
+    char time[DT_CALENDAR_BYTES];
+    dt_calendar_write (earliest_ms, time);
+    dt_result_t refusal = *self->result;
+    const bool has_time = s_earliest_ms (&refusal) != 0;
+    dt_buffer_t text = {0};
+    dt_buffer_append (&text, refusal.message.data,
+                      refusal.message.bytes - (has_time ? DT_CALENDAR_BYTES : 0));
+    dt_buffer_printf (&text, "%s%.*s", has_time ? "" : "; the earliest time is ", DT_CALENDAR_BYTES,
+                      time);
+    refusal.message = dt_bytes (text.data, text.bytes);
+    const int rc = self->caller->fail (self->caller, self->path, DT_COMPACTED, &refusal);
+    dt_buffer_deinit (&text);
     return rc;
 }
 
@@ -198,6 +267,13 @@ static int s_choose_marked (s_choice_t *self, uint64_t *index, uint64_t *end)
     if (code == DT_COMPACTED && s_choose_kept (self, index, end)) {
         return 0;
     }
+    const uint64_t time_ms = protocol_past_time_ms (*index);
+    const uint64_t earliest_ms = code == DT_COMPACTED && time_ms && !s_is_uncertain (self)
+                                     ? s_search_earliest (self, time_ms)
+                                     : 0;
+    if (earliest_ms != 0) {
+        return s_refuse_early (self, earliest_ms);
+    }
     if (service_may_pass (code) || dt_result_reason (self->result) == DT_REASON_BEFORE_PAST) {
         return self->caller->fail (self->caller, self->path, code, self->result);
     }
@@ -206,6 +282,11 @@ static int s_choose_marked (s_choice_t *self, uint64_t *index, uint64_t *end)
     }
     if (self->use == DOCUMENT_PAST_SUBTREE || self->use == DOCUMENT_PAST_DIFF) {
         (void) s_probe_exactly (self, *index, *end);
+    }
+    if (time_ms &&
+        dt_result_reason (self->result) == DT_REASON_BEFORE_PAST) { // Values were erased.
+        const uint64_t later_ms = s_search_earliest (self, time_ms);
+        return later_ms ? s_refuse_early (self, later_ms) : 0;
     }
     return s_is_uncertain (self) ? s_refuse_uncertain (self, *index, *end) : 0;
 }
@@ -272,19 +353,6 @@ static bool s_is_in_history (service_caller_t *caller, dt_bytes_t path)
     return seek.is_found;
 }
 
-// The time with which a refusal ends if the past is too short; otherwise 0.
-static uint64_t s_earliest_ms (const dt_result_t *result)
-{
-    char text[DT_CALENDAR_BYTES + 1] = "";
-    if (dt_result_reason (result) == DT_REASON_BEFORE_PAST &&
-        result->message.bytes >= DT_CALENDAR_BYTES) {
-        const char *end = (const char *) result->message.data + result->message.bytes;
-        memcpy (text, end - DT_CALENDAR_BYTES, DT_CALENDAR_BYTES);
-    }
-    uint64_t time_ms;
-    return dt_moment_parse_utc (text, &time_ms) ? time_ms : 0;
-}
-
 bool document_past_is_unused (service_caller_t *caller, dt_bytes_t path, uint64_t since)
 {
     enum { TRIES_MAX = 8 }; // Each group that has had the path may name a later time.
@@ -308,4 +376,95 @@ bool document_past_is_unused (service_caller_t *caller, dt_bytes_t path, uint64_
                            !dt_version_next (&items, &write);
     dt_result_free (&result);
     return is_unused;
+}
+
+// --- former names --------------------------------------------------------------------------------
+
+static void s_take_renames (void *renames, const dt_result_t *reply)
+{
+    dt_iterator_t items = {0};
+    (void) dt_result_diff (reply, &items, NULL);
+    for (dt_diff_item_t item; dt_diff_item_next (&items, &item);) {
+        if (!document_is_types (item.path) && item.before.value.bytes > 0) {
+            json_array_append_new (
+                renames,
+                json_pack ("[o, o]", json_stringn_nocheck (item.path.data, item.path.bytes),
+                           json_stringn_nocheck (item.before.value.data, item.before.value.bytes)));
+        }
+    }
+}
+
+// The highest directory above a path that the caller may read, or else the path.
+static dt_bytes_t s_readable_top (service_caller_t *caller, dt_bytes_t path)
+{
+    for (dt_bytes_t above = path; above.bytes > 0; path = above) {
+        above = document_directory (document_prefix (above));
+        const dt_call_options_t options = caller->options (caller, 0);
+        if (dt_client_get (caller->client, above, &options, NULL) == DT_DENIED) {
+            break;
+        }
+    }
+    return path;
+}
+
+// Append the old and the new name of each key that was renamed below `top`. Returns a code of the client.
+static int s_list_renames (service_caller_t *caller, dt_bytes_t top, json_t *renames)
+{
+    const client_diff_hooks_t hooks = {.user = renames, .take_reply = s_take_renames};
+    dt_diff_range_t range = {.from_index = DT_AT_TIME (1)};
+    dt_result_t *result = NULL;
+    int code;
+    for (bool more = true; more;) {
+        const dt_call_options_t options = caller->options (caller, DT_PREVIOUS | DT_NO_VALUES);
+        dt_result_t *previous = result;
+        code = client_diff (caller->client, top, &range, &options, &hooks, &result);
+        const uint64_t earliest_ms = s_earliest_ms (result);
+        more = earliest_ms > protocol_past_time_ms (range.from_index);
+        range = (dt_diff_range_t){.from_index = more ? DT_AT_TIME (earliest_ms) : range.from_index};
+        more |= code == DT_SUCCESS && dt_result_diff (result, &(dt_iterator_t){0}, &range.after) &&
+                range.after.bytes > 0;
+        dt_result_free (&previous);
+    }
+    dt_result_free (&result);
+    return code;
+}
+
+static dt_bytes_t s_name (const json_t *rename, size_t which)
+{
+    const json_t *name = json_array_get (rename, which);
+    return dt_bytes (json_string_value (name), json_string_length (name));
+}
+
+// If a rename has led into `path`, the name that corresponds to that path before; otherwise empty.
+static dt_bytes_t s_former_name (const json_t *rename, dt_bytes_t path)
+{
+    const dt_bytes_t from = s_name (rename, 0), to = s_name (rename, 1);
+    if (!client_path_is_within (to, path)) {
+        return dt_bytes (NULL, 0);
+    }
+    const size_t rest = to.bytes - path.bytes;
+    const bool is_alike =
+        from.bytes > rest && memcmp ((const char *) from.data + from.bytes - rest,
+                                     (const char *) to.data + path.bytes, rest) == 0;
+    return dt_bytes (from.data, from.bytes - (is_alike ? rest : 0));
+}
+
+// A map is iterated in the order of insertion, so the loop reaches the names that it adds.
+bool document_past_former_names (service_caller_t *caller, dt_bytes_t path, json_t **names)
+{
+    json_t *renames = json_array ();
+    const int code = s_list_renames (caller, s_readable_top (caller, path), renames);
+    document_map_set (names, path, json_true ());
+    for (void *at = json_object_iter (*names); at; at = json_object_iter_next (*names, at)) {
+        for (size_t i = 0; i < json_array_size (renames); i++) {
+            const dt_bytes_t former =
+                s_former_name (json_array_get (renames, i), document_map_name (at));
+            if (former.bytes > 0 && !client_path_is_within (former, path)) {
+                document_map_set (names, former, json_true ());
+            }
+        }
+    }
+    (void) json_object_deln (*names, path.data, path.bytes);
+    json_decref (renames);
+    return code == DT_SUCCESS;
 }

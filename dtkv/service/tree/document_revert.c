@@ -12,6 +12,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
+#include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_etcd_users.h"
@@ -19,6 +20,7 @@
 #include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_secrets.h"
+#include "transport/protocol/protocol_quota.h"
 
 static dt_bytes_t s_copy (dt_bytes_t bytes)
 {
@@ -181,10 +183,26 @@ static bool s_is_same (const dt_diff_item_t *item)
            dtkv_bytes_compare (before.data, before.bytes, after.data, after.bytes) == 0;
 }
 
+// Old rules would let revoked keys in again, so they go back only if the revert names them.
+static bool s_is_rule (const document_revert_t *self, dt_bytes_t path)
+{
+    static const char *const tops[] = {DTKV_ACCESS_PATH, PROTOCOL_QUOTA_PATH};
+    bool is = false;
+    for (size_t i = 0; self->options.path.bytes == 0 && i < sizeof tops / sizeof *tops; i++) {
+        is |=
+            dtkv_path_is_below (path.data, path.bytes, (const uint8_t *) tops[i], strlen (tops[i]));
+    }
+    return is;
+}
+
 static int s_admit (void *user, const dt_diff_item_t *item)
 {
     document_revert_t *self = user;
     if (!self->is_kept && s_is_same (item)) {
+        return 0;
+    }
+    if (s_is_rule (self, item->path)) {
+        self->skips_rules = true;
         return 0;
     }
     if (item->has_after && document_is_etcd_users (item->after.value)) {
@@ -216,8 +234,15 @@ static int s_admit (void *user, const dt_diff_item_t *item)
     if (item->has_before && item->before.flags & DT_VERSION_LOST) { // It was lost just now.
         return document_revert_refuse_changed (self->caller);
     }
-    if (!s_skip_mounted (self, item)) {
-        document_revert_types_note (self, item);
+    // A temporary key does not come back, but the permanent one in its place was not there either.
+    dt_diff_item_t own = *item;
+    if (own.has_after && !(own.after.flags & DOCUMENT_REVERT_STAYS) && own.has_before &&
+        (own.before.flags & (DT_NODE_TEMPORARY | DT_NODE_DIRECTORY)) == DT_NODE_TEMPORARY) {
+        own = (dt_diff_item_t){
+            .kind = DT_DIFF_CREATED, .path = item->path, .has_after = true, .after = item->after};
+    }
+    if (!s_skip_mounted (self, &own)) {
+        document_revert_types_note (self, &own);
     }
     return 0;
 }

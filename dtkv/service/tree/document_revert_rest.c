@@ -41,6 +41,9 @@ bool document_revert_say_topics (const document_revert_t *self)
 void document_revert_say_temporary (const document_revert_t *self)
 {
     (void) s_say (self, &self->left, "locks and temporary keys stay unchanged");
+    if (self->skips_rules) {
+        self->caller->note (self->caller, "access rules and quotas stay unchanged");
+    }
 }
 
 bool document_revert_say_lost (const document_revert_t *self)

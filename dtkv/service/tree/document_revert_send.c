@@ -22,7 +22,7 @@ int document_revert_refuse_size (service_caller_t *caller)
 {
     return service_refuse (caller, SERVICE_TOO_BIG,
                            "nothing was written, because one write can change at most %d keys or "
-                           "%" PRIu64 " MiB; dtctl revert --in-parts makes several writes instead",
+                           "%" PRIu64 " MiB; to revert in parts, use dtctl revert --in-parts",
                            DT_PATCH_ITEMS_MAX, caller->limits.frame_bytes_max >> 20);
 }
 
