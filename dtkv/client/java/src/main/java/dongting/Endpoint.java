@@ -1,0 +1,81 @@
+package dongting;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.function.Supplier;
+
+/** Sends requests to one node. While a response is late, small probes tell a slow node from a dead one. */
+final class Endpoint {
+    /** A live node answers within this time, if only with 504. Otherwise that one connection is dead. */
+    private static final Duration ANSWER_TIME = Duration.ofSeconds(10);
+    private static final int SLOWEST_BYTES_PER_MS = 10;
+
+    private final HttpClient http;
+    private final String url;
+    private final Supplier<String> token;
+    private volatile long heardAt = System.nanoTime();
+    private Deadline nextProbe = Deadline.after(Duration.ZERO);
+
+    Endpoint(HttpClient http, String url, Supplier<String> token) {
+        this.http = http;
+        this.url = url.replaceAll("/+$", "");
+        this.token = token;
+    }
+
+    /** Gives up if the node is silent for three times the patience, at the deadline, or once the client is closed. */
+    HttpResponse<String> send(Request request, Duration patience, Deadline deadline, Future<?> closed)
+            throws IOException, InterruptedException {
+        CompletableFuture<HttpResponse<String>> response = start(request, patience);
+        try {
+            int silentPeriods = 0;
+            long heardBefore = heardAt;
+            while (!deadline.within(patience).await(response)) {
+                silentPeriods = heardAt == heardBefore ? silentPeriods + 1 : 0;
+                heardBefore = heardAt;
+                if (silentPeriods == 3 || deadline.hasPassed() || closed.isDone()) {
+                    throw new IOException("no response");
+                }
+                probe(patience);
+            }
+            return response.get();
+        } catch (ExecutionException failure) {
+            throw failure.getCause() instanceof IOException cause ? cause : new IOException(failure.getCause());
+        } finally {
+            response.cancel(true); // This closes the connection of a request that is given up.
+        }
+    }
+
+    private synchronized void probe(Duration patience) {
+        if (nextProbe.hasPassed() || nextProbe.left().compareTo(patience) > 0) {
+            nextProbe = Deadline.after(patience.dividedBy(2));
+            start(Request.get("self"), patience);
+        }
+    }
+
+    private CompletableFuture<HttpResponse<String>> start(Request request, Duration patience) {
+        Duration upload = Duration.ofMillis(request.body().length / SLOWEST_BYTES_PER_MS);
+        HttpRequest.Builder builder = HttpRequest.newBuilder(URI.create(url + "/v1/" + request.target()))
+                .method(request.method(), HttpRequest.BodyPublishers.ofByteArray(request.body()))
+                .header("Content-Type", "application/json")
+                .timeout(ANSWER_TIME.plus(request.hold()).plus(upload).plus(patience));
+        if (token != null) {
+            builder.header("Authorization", "Bearer " + token.get().strip());
+        }
+        return http.sendAsync(builder.build(), head -> {
+            heardAt = System.nanoTime();
+            return HttpResponse.BodyHandlers.ofString().apply(head);
+        });
+    }
+
+    @Override
+    public String toString() {
+        return url;
+    }
+}

@@ -1,0 +1,87 @@
+package dongting;
+
+import com.google.gson.JsonObject;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Optional;
+import java.util.Queue;
+
+/** Reads a topic in order. It is for one thread, and holds no resources. It fails if the topic is recreated. */
+public final class TopicReader {
+    /** A message with its offset and the time of its publication. */
+    public record Entry(long offset, Instant time, Message message) {
+        static Entry fromJson(JsonObject json) {
+            return new Entry(Json.number(json, "offset"), Instant.ofEpochMilli(Json.number(json, "time_ms")),
+                    Message.fromJson(json));
+        }
+    }
+
+    private final Dongting client;
+    private final KeyPath topic;
+    private final Queue<Entry> fetched = new ArrayDeque<>();
+    private String topicId;
+    private long nextFetch;
+    private long missed;
+
+    TopicReader(Dongting client, KeyPath topic, String startParameter, Object start) {
+        this.client = client;
+        this.topic = topic;
+        Response response = fetch(startParameter, start, Duration.ZERO);
+        if (missed == 0) {
+            response.check();
+        }
+    }
+
+    /** Returns the next message, if one comes within the wait. It throws {@code TRIMMED} if that one is deleted. */
+    public Optional<Entry> next(Duration wait) {
+        Deadline deadline = Deadline.after(wait);
+        while (fetched.isEmpty()) {
+            fetch("from", nextFetch, Deadline.min(deadline.left(), Transport.POLL)).check();
+            if (deadline.hasPassed()) {
+                break;
+            }
+        }
+        return Optional.ofNullable(fetched.poll());
+    }
+
+    /** Returns the offset of the next message. */
+    public long position() {
+        return fetched.isEmpty() ? nextFetch : fetched.peek().offset();
+    }
+
+    /** Returns the operation that saves the current position under a consumer's name. */
+    public Op<Void> savePosition(String consumer) {
+        Op<Void> op = Op.setPosition(topic, consumer, position());
+        op.json.addProperty("topic_id", topicId);
+        return op;
+    }
+
+    /** Returns how many deleted messages are in the way after {@code TRIMMED}. */
+    public long missed() {
+        return missed;
+    }
+
+    /** Accepts their loss, and continues with the oldest message. */
+    public void skipMissed() {
+        nextFetch += missed;
+        missed = 0;
+    }
+
+    private Response fetch(String parameter, Object start, Duration hold) {
+        Response response = client.transport.send(Request.get("messages/" + topic.url()).with(parameter, start)
+                .with("topic_id", topicId).with("wait_ms", hold.toMillis()).holding(hold));
+        if (response.isOk()) {
+            JsonObject page = response.json();
+            topicId = Json.text(page, "topic_id");
+            nextFetch = Json.number(page, "next");
+            fetched.addAll(Json.list(page, "items", Entry::fromJson));
+        } else if (response.is("TRIMMED")) {
+            JsonObject gap = response.error();
+            topicId = Json.text(gap, "topic_id");
+            missed = Json.number(gap, "missed");
+            nextFetch = Json.number(gap, "first") - missed;
+        }
+        return response;
+    }
+}
