@@ -60,8 +60,11 @@ public final class Mutex {
 
     /** Returns the value of the current holder, which is empty if the holder has given none. */
     public Optional<Value> holder() {
-        JsonObject page = client.transport.send(Request.get("locks/" + path.url())).json();
-        return Json.list(page, "items", lock -> lock).stream()
+        Response response = client.transport.send(Request.get("locks/" + path.url()));
+        if (response.is("NOT_FOUND")) {
+            return Optional.empty();
+        }
+        return Json.list(response.json(), "items", lock -> lock).stream()
                 .filter(lock -> path.equals(KeyPath.fromUrl(Json.text(lock, "path"))))
                 .flatMap(lock -> Json.list(lock, "contenders", contender -> contender).stream())
                 .filter(contender -> Json.flag(contender, "holds"))
