@@ -245,6 +245,30 @@ class Arena(lib.Cluster):
         self.proxy.close()
 
 
+class HttpArena(Arena):
+    """Clients get the nodes' HTTP ports. Only those lead through the proxy."""
+
+    def _addresses(self, ports: list[int]) -> None:
+        direct = dict(self.service)
+        super()._addresses(ports)
+        self.service = direct
+        self.console = dict(zip(direct, lib.free_ports(len(direct))))
+        self.urls = {n: f"http://127.0.0.1:{self.proxy.listen(n, self._port(n))}" for n in direct}
+
+    def _node(self, number: int, **settings: Any) -> lib.Node:
+        return super()._node(number, console=f"tcp://127.0.0.1:{self._port(number)}", **settings)
+
+    def _port(self, number: int) -> int:
+        return self.console[number]
+
+    def endpoint(self, wanted: Any) -> str:
+        if isinstance(wanted, int):
+            return self.urls[wanted]
+        if not wanted.get("tunnel") and not wanted.get("ipv6"):
+            return self.urls[wanted["node"]].replace("127.0.0.1", wanted["host"])
+        return super().endpoint(wanted).replace("tcp://", "http://")
+
+
 class GuardedArena(Arena):
     """The nodes encrypt, and clients have a key that may do nothing but in the directory of their case."""
 

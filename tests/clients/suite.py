@@ -19,7 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "e2e"))
 
 import key_files  # noqa: E402
 import lib  # noqa: E402
-from arena import Arena, GuardedArena, freeze  # noqa: E402
+from arena import Arena, GuardedArena, HttpArena, freeze  # noqa: E402
 from names import Names  # noqa: E402
 from sharded_arena import ABOUT_GROUPS, ShardedArena  # noqa: E402
 
@@ -332,6 +332,12 @@ def cases(chosen: list[str], guarded: bool) -> list[dict[str, Any]]:
     return [case for case in found if not case.get("alone")]
 
 
+def skipped(path: str) -> set[str]:
+    """The cases that a file names, in lines of the form `NAME...: reason`."""
+    with open(path, encoding="utf-8") as file:
+        return {name for line in file for name in re.split("[:#]", line)[0].split()}
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(
         description="What a client of any language has to hold; see README.md."
@@ -354,11 +360,17 @@ def main() -> int:
         action="store_true",
         help="with a mount point at every directory, and moves running",
     )
+    parser.add_argument("--http", action="store_true", help="give the runner HTTP endpoints")
+    parser.add_argument("--skip", metavar="FILE", help="leave out the cases that this file names")
     parser.add_argument("runner", nargs=argparse.REMAINDER, help="the runner, with its arguments")
     arguments = parser.parse_args()
     if not arguments.runner:
         parser.error("which runner?")
+    if arguments.http and (arguments.guarded or arguments.sharded):
+        parser.error("--http cannot be combined with --guarded or --sharded")
     chosen = cases(arguments.case, arguments.guarded)
+    if arguments.skip:
+        chosen = [case for case in chosen if case["name"] not in skipped(arguments.skip)]
     workspace = lib.Workspace(os.path.abspath(arguments.build))
     arena: Arena
     if arguments.sharded:
@@ -366,7 +378,8 @@ def main() -> int:
         chosen = [case for case in chosen if case["name"] not in ABOUT_GROUPS]
     else:
         is_slow = any(step.get("fault") == "slow" for case in chosen for step in case["steps"])
-        arena = (GuardedArena if arguments.guarded else Arena)(workspace, proxies_peers=is_slow)
+        kind = HttpArena if arguments.http else GuardedArena if arguments.guarded else Arena
+        arena = kind(workspace, proxies_peers=is_slow)
     passed = failed = 0
     try:
         arena.start()
