@@ -1,0 +1,147 @@
+package dongting
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
+	"time"
+)
+
+// A slow request is not enough to give up on a node, because the link or the disk may be slow.
+// The client asks the node a trivial question on another connection, and gives up only if it
+// hears nothing from the node at all, or if this one connection stays silent for much longer.
+const (
+	checkPeriod  = 500 * time.Millisecond
+	probeAfter   = time.Second
+	nodeLimit    = 2500 * time.Millisecond // the silence of a node
+	silenceLimit = 12 * time.Second        // the silence of one connection, beyond the request's wait
+	slowestLink  = 50_000                  // bytes per second; an upload shows no progress once the kernel has it
+)
+
+var (
+	errSilent = errors.New("the node does not answer")
+	startup   = time.Now()
+)
+
+// A moment is a time of the monotonic clock that goroutines share.
+type moment struct{ sinceStartup atomic.Int64 }
+
+func (m *moment) set(t time.Time) { m.sinceStartup.Store(int64(t.Sub(startup))) }
+
+func (m *moment) age() time.Duration {
+	return time.Since(startup) - time.Duration(m.sinceStartup.Load())
+}
+
+type endpoint struct {
+	url       string
+	heard     moment
+	probing   atomic.Bool
+	uploading atomic.Int64 // the bytes of unanswered requests, behind which a probe may have to wait
+}
+
+// An exchange is one attempt in progress. It reads the response's body, and notes the progress.
+type exchange struct {
+	endpoint  *endpoint
+	body      io.Reader
+	heard     moment
+	connected atomic.Bool
+	abandoned atomic.Bool
+}
+
+func (x *exchange) Read(buffer []byte) (int, error) {
+	n, err := x.body.Read(buffer)
+	if n > 0 {
+		x.progress()
+	}
+	return n, err
+}
+
+func (x *exchange) progress() {
+	now := time.Now()
+	x.heard.set(now)
+	x.endpoint.heard.set(now)
+}
+
+// attempt sends a request once. sent is false if it cannot have reached the node.
+func (c *Client) attempt(ctx context.Context, e *endpoint, r *request, body []byte) (reply *response, sent bool, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	x := &exchange{endpoint: e}
+	x.heard.set(time.Now())
+	e.uploading.Add(int64(len(body)))
+	defer e.uploading.Add(-int64(len(body)))
+
+	wait, rounds := r.wait, r.attempts/len(c.endpoints)
+	watchdog := time.AfterFunc(checkPeriod, func() {
+		for c.isAlive(x, wait, rounds) {
+			if !sleep(ctx, checkPeriod) {
+				return
+			}
+		}
+		x.abandoned.Store(true)
+		cancel()
+	})
+	defer watchdog.Stop()
+
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { x.connected.Store(true) }}
+	reply, err = c.roundTrip(httptrace.WithClientTrace(ctx, trace), x, r, body)
+	if err != nil && x.abandoned.Load() {
+		err = errSilent
+	}
+	return reply, x.connected.Load(), err
+}
+
+func (c *Client) roundTrip(ctx context.Context, x *exchange, r *request, body []byte) (*response, error) {
+	out, err := http.NewRequestWithContext(ctx, r.method, x.endpoint.url+r.target(), bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if _, isRaw := r.body.([]byte); !isRaw && r.body != nil {
+		out.Header.Set("Content-Type", "application/json")
+	}
+	if c.config.Token != "" {
+		out.Header.Set("Authorization", "Bearer "+c.config.Token)
+	}
+	in, err := c.transport.RoundTrip(out)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Body.Close()
+	x.body = in.Body
+	x.progress()
+	reply := &response{status: in.StatusCode, header: in.Header}
+	if r.stream != nil && in.StatusCode == http.StatusOK {
+		return reply, r.stream(x)
+	}
+	reply.body, err = io.ReadAll(x)
+	return reply, err
+}
+
+// isAlive says whether an exchange is worth waiting for. Its patience grows with each round over the endpoints.
+func (c *Client) isAlive(x *exchange, wait time.Duration, rounds int) bool {
+	e := x.endpoint
+	allowance := time.Duration(e.uploading.Load())*(time.Second/slowestLink) + time.Duration(rounds)*checkPeriod
+	silence, nodeSilence := x.heard.age(), e.heard.age()
+	if nodeSilence > silence {
+		nodeSilence = silence
+	}
+	if c.closed.Load() || silence > wait+silenceLimit+allowance || nodeSilence > nodeLimit+allowance {
+		return false
+	}
+	if nodeSilence >= probeAfter && e.probing.CompareAndSwap(false, true) {
+		go c.probe(e, nodeLimit+allowance)
+	}
+	return true
+}
+
+// probe makes a node say something. Any response will do.
+func (c *Client) probe(e *endpoint, limit time.Duration) {
+	defer e.probing.Store(false)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	_, _ = c.roundTrip(ctx, &exchange{endpoint: e}, &request{method: "GET", route: "self"}, nil)
+}

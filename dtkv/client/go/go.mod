@@ -1,0 +1,3 @@
+module dongting
+
+go 1.19
