@@ -125,10 +125,8 @@ func (c *Client) roundTrip(ctx context.Context, x *exchange, r *request, body []
 func (c *Client) isAlive(x *exchange, wait time.Duration, rounds int) bool {
 	e := x.endpoint
 	allowance := time.Duration(e.uploading.Load())*(time.Second/slowestLink) + time.Duration(rounds)*checkPeriod
-	silence, nodeSilence := x.heard.age(), e.heard.age()
-	if nodeSilence > silence {
-		nodeSilence = silence
-	}
+	silence := x.heard.age()
+	nodeSilence := shorter(e.heard.age(), silence)
 	if c.closed.Load() || silence > wait+silenceLimit+allowance || nodeSilence > nodeLimit+allowance {
 		return false
 	}

@@ -57,7 +57,7 @@ func (j *Job) Commit(ctx context.Context, txn Txn) (TxnResult, error) {
 
 // opAck acknowledges count jobs from this one on.
 func (j *Job) opAck(count int) Op {
-	return newOp("ack", j.batch.worker.queue, object{"token": j.batch.token, "offset": digits(j.Offset), "count": count})
+	return newOp("ack", j.batch.worker.queue, object{"token": j.batch.token, "offset": j.Offset, "count": count})
 }
 
 // A verdict is an error of a handler that says how to settle the job.
@@ -95,7 +95,7 @@ func orReason(cause error, reason string) error {
 func (j *Job) settlement(err error) object {
 	v := &verdict{do: "fail"}
 	errors.As(err, &v)
-	body := object{"do": v.do, "token": j.batch.token, "offset": digits(j.Offset)}
+	body := object{"do": v.do, "token": j.batch.token, "offset": j.Offset}
 	if v.do != "release" {
 		body["reason"] = fmt.Sprintf("%.1000s", err.Error())
 	}

@@ -116,9 +116,7 @@ func (s *session) acquire(ctx context.Context, path Path, value []byte, queue bo
 		body := object{"do": "acquire", "value": blob(value)}
 		var wait time.Duration
 		if queue {
-			if wait = s.ttl / 4; wait > maxWait {
-				wait = maxWait
-			}
+			wait = shorter(s.ttl/4, maxWait)
 			body["wait_ms"] = milliseconds(wait)
 		}
 		var granted struct{ Token number }
@@ -143,7 +141,7 @@ func (l *Lock) keep() {
 	for sleep(l.ctx, s.untilRenewal()) {
 		sent := time.Now()
 		ctx, cancel := context.WithTimeout(l.ctx, s.left())
-		err := s.call(ctx, l.path, object{"do": "renew", "token": digits(l.token)}, 0, nil)
+		err := s.call(ctx, l.path, object{"do": "renew", "token": l.token}, 0, nil)
 		cancel()
 		if err != nil || !l.Held() {
 			return
@@ -184,9 +182,9 @@ func (l *Lock) release() error {
 		go s.close()
 		return ErrLockLost
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), s.left())
+	ctx, cancel := context.WithTimeout(context.Background(), shorter(s.left(), s.client.config.Timeout))
 	defer cancel()
-	err := s.call(ctx, l.path, object{"do": "release", "token": digits(l.token)}, 0, nil)
+	err := s.call(ctx, l.path, object{"do": "release", "token": l.token}, 0, nil)
 	if s.tainted && errors.Is(err, ErrLockLost) { // An earlier copy has released it.
 		err = nil
 	}

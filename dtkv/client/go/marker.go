@@ -87,7 +87,7 @@ func (c *Client) write(ctx context.Context, r *request, result any) (err error) 
 	defer pool.Unlock()
 	pool.idle = append(pool.idle, r.marker)
 	var refusal *Error
-	if errors.As(err, &refusal) && refusal.Status == http.StatusForbidden && strings.Contains(refusal.Detail, "marker") {
+	if errors.As(err, &refusal) && refusal.Status == http.StatusForbidden && strings.Contains(refusal.Detail, r.marker.path.Name()) {
 		refusal.Hint = fmt.Sprintf("the client keeps its markers in %[1]s; run `dtctl access grant PRINCIPAL all %[1]s`, "+
 			"or set Config.Markers to a directory that you may read and write", pool.place)
 	}

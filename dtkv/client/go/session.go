@@ -135,7 +135,7 @@ func (s *session) close() {
 	s.renewed.set(time.Now().Add(-s.ttl))
 	pool.Unlock()
 
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), shorter(closeTimeout, s.client.config.Timeout))
 	defer cancel()
 	_ = s.client.call(ctx, &request{method: "DELETE", route: "sessions/" + s.id}, nil) // Otherwise it expires.
 

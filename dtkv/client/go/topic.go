@@ -88,5 +88,5 @@ func OpPublish(topic Path, messages ...Message) Op { return opWithMessages("publ
 
 // OpSetPosition creates or moves a consumer. The offset is the next message that it reads.
 func OpSetPosition(topic Path, consumer string, offset int64) Op {
-	return newOp("position", topic.Child(consumer), object{"offset": digits(offset)})
+	return newOp("position", topic.Child(consumer), object{"offset": offset})
 }

@@ -53,19 +53,19 @@ func IfLocked(lock Path, token int64) Cond { return ifPositive(lock, "lock", tok
 
 // IfEnd is true if the topic's next message gets this offset.
 func IfEnd(topic Path, offset int64) Cond {
-	return Cond{fields: object{"path": topic, "end": digits(offset)}}
+	return Cond{fields: object{"path": topic, "end": offset}}
 }
 
 // IfPosition is true if the consumer exists, and is at this offset.
 func IfPosition(topic Path, consumer string, offset int64) Cond {
-	return Cond{fields: object{"path": topic.Child(consumer), "position": digits(offset)}}
+	return Cond{fields: object{"path": topic.Child(consumer), "position": offset}}
 }
 
 func ifPositive(path Path, field string, n int64) Cond {
 	if n <= 0 {
 		return Cond{err: invalid("the condition %q on %s needs a positive number, not %d", field, path, n)}
 	}
-	return Cond{fields: object{"path": path, field: digits(n)}}
+	return Cond{fields: object{"path": path, field: n}}
 }
 
 // An Op is an operation of a transaction.
@@ -102,7 +102,7 @@ func OpDeleteIfExists(path Path) Op { return newOp("delete", path, object{"absen
 func OpDeleteTree(dir Path) Op { return newOp("delete", dir, object{"recursive": true}) }
 
 // OpIncrement is like Client.Increment.
-func OpIncrement(path Path, by int64) Op { return newOp("increment", path, object{"by": digits(by)}) }
+func OpIncrement(path Path, by int64) Op { return newOp("increment", path, object{"by": by}) }
 
 // Commit runs a transaction. With ErrResultsLost, it still returns Succeeded and Index.
 func (c *Client) Commit(ctx context.Context, txn Txn) (TxnResult, error) {

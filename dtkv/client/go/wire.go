@@ -49,7 +49,6 @@ func (n *number) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(bytes.Trim(data, `"`), (*int64)(n))
 }
 
-// digits writes an integer for a request, without losing precision.
 func digits(n int64) string {
 	return strconv.FormatInt(n, 10)
 }
@@ -78,4 +77,11 @@ func orDefault[T comparable](value, fallback T) T {
 		return fallback
 	}
 	return value
+}
+
+func shorter(a, b time.Duration) time.Duration {
+	if a < b {
+		return a
+	}
+	return b
 }
