@@ -38,6 +38,7 @@ func (m *moment) age() time.Duration {
 
 type endpoint struct {
 	url       string
+	number    int32
 	heard     moment
 	probing   atomic.Bool
 	uploading atomic.Int64 // the bytes of unanswered requests, behind which a probe may have to wait
@@ -48,6 +49,9 @@ type exchange struct {
 	endpoint  *endpoint
 	body      io.Reader
 	heard     moment
+	wait      time.Duration // as in the request
+	rounds    int           // how often all endpoints have failed
+	halfTime  time.Duration // of the call; an upload must leave time for another node
 	connected atomic.Bool
 	abandoned atomic.Bool
 }
@@ -70,14 +74,16 @@ func (x *exchange) progress() {
 func (c *Client) attempt(ctx context.Context, e *endpoint, r *request, body []byte) (reply *response, sent bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	x := &exchange{endpoint: e}
+	x := &exchange{endpoint: e, wait: r.wait, rounds: r.attempts / len(c.endpoints), halfTime: c.config.Timeout / 2}
+	if deadline, ok := ctx.Deadline(); ok {
+		x.halfTime = time.Until(deadline) / 2
+	}
 	x.heard.set(time.Now())
 	e.uploading.Add(int64(len(body)))
 	defer e.uploading.Add(-int64(len(body)))
 
-	wait, rounds := r.wait, r.attempts/len(c.endpoints)
 	watchdog := time.AfterFunc(checkPeriod, func() {
-		for c.isAlive(x, wait, rounds) {
+		for c.isAlive(x) {
 			if !sleep(ctx, checkPeriod) {
 				return
 			}
@@ -91,6 +97,8 @@ func (c *Client) attempt(ctx context.Context, e *endpoint, r *request, body []by
 	reply, err = c.roundTrip(httptrace.WithClientTrace(ctx, trace), x, r, body)
 	if err != nil && x.abandoned.Load() {
 		err = errSilent
+	} else if err != nil && ctx.Err() != nil && e.heard.age() >= probeAfter && !c.closed.Load() {
+		go c.probe(e, nodeLimit) // Otherwise calls with short deadlines would stay with a paused node.
 	}
 	return reply, x.connected.Load(), err
 }
@@ -122,23 +130,33 @@ func (c *Client) roundTrip(ctx context.Context, x *exchange, r *request, body []
 }
 
 // isAlive says whether an exchange is worth waiting for. Its patience grows with each round over the endpoints.
-func (c *Client) isAlive(x *exchange, wait time.Duration, rounds int) bool {
+func (c *Client) isAlive(x *exchange) bool {
 	e := x.endpoint
-	allowance := time.Duration(e.uploading.Load())*(time.Second/slowestLink) + time.Duration(rounds)*checkPeriod
+	upload := time.Duration(e.uploading.Load()) * (time.Second / slowestLink)
+	allowance := shorter(upload, x.halfTime) + time.Duration(x.rounds)*checkPeriod
 	silence := x.heard.age()
 	nodeSilence := shorter(e.heard.age(), silence)
-	if c.closed.Load() || silence > wait+silenceLimit+allowance || nodeSilence > nodeLimit+allowance {
+	if c.closed.Load() || silence > x.wait+silenceLimit+allowance || nodeSilence > nodeLimit+allowance {
 		return false
 	}
-	if nodeSilence >= probeAfter && e.probing.CompareAndSwap(false, true) {
+	if nodeSilence >= probeAfter {
 		go c.probe(e, nodeLimit+allowance)
 	}
 	return true
 }
 
-// probe makes a node say something. Any response will do.
+// probe makes a node say something. If it does not do so soon, new requests go to the next endpoint.
 func (c *Client) probe(e *endpoint, limit time.Duration) {
+	if !e.probing.CompareAndSwap(false, true) {
+		return
+	}
 	defer e.probing.Store(false)
+	verdict := time.AfterFunc(nodeLimit-probeAfter, func() {
+		if e.heard.age() >= nodeLimit {
+			c.leave(e.number)
+		}
+	})
+	defer verdict.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	_, _ = c.roundTrip(ctx, &exchange{endpoint: e}, &request{method: "GET", route: "self"}, nil)

@@ -77,7 +77,7 @@ func New(config Config) (*Client, error) {
 	c.markers.place = config.Markers
 	c.sessions.open = map[*session]bool{}
 	c.sessions.idle = map[time.Duration][]*session{}
-	for _, text := range config.Endpoints {
+	for i, text := range config.Endpoints {
 		u, err := url.Parse(text)
 		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery+u.Fragment != "" {
 			return nil, invalid("the endpoint %q is not a URL such as https://db1:9334", text)
@@ -85,7 +85,7 @@ func New(config Config) (*Client, error) {
 		if u.Scheme == "http" && config.TLS != nil {
 			return nil, invalid("Config.TLS is set, but the endpoint %q does not use https", text)
 		}
-		c.endpoints = append(c.endpoints, &endpoint{url: strings.TrimSuffix(text, "/") + "/v1/"})
+		c.endpoints = append(c.endpoints, &endpoint{url: strings.TrimSuffix(text, "/") + "/v1/", number: int32(i)})
 	}
 	return c, nil
 }
