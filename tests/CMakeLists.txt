@@ -59,7 +59,7 @@ endforeach ()
 
 # The store's tests stand in several folders; those that are there are built.
 if ("dtkv" IN_LIST DT_FOLDERS)
-    foreach (folder admin backup reconciler client clients cluster config console machine queue node cli sim lin storm watch etcd e2e released python_client)
+    foreach (folder admin backup reconciler client clients cluster config console machine queue node cli sim lin storm watch etcd e2e released python_client go_client java_client)
         if (EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
             add_subdirectory (${folder})
         endif ()

@@ -116,7 +116,7 @@ def test_a_repetition_has_the_results_of_the_first_copy(workspace):
     ask = Program(node)
     node.ctl("topic", "add", "app.t")
     ask(201, "PUT partitions/app/p", count=2)
-    count = {"do": "increment", "path": "app/n", "by": 5}
+    count = {"do": "increment", "path": "app/n", "by": "5"}
     publish = {"do": "publish", "path": "app/t", "messages": [{"value": "m"}]}
     for turn in 1, 2:  # The second time, the marker is in another group.
         ask.simple = Simple(endpoint(node), json) if turn == 2 else None

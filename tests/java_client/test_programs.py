@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import shutil
 import signal
@@ -150,44 +149,52 @@ def test_a_team_runs_the_manual_over_tls(workspace: lib.Workspace) -> None:
 
 
 def test_totals_stay_exact(workspace: lib.Workspace) -> None:
+    """Both programs are those of the manuals. The producer is in Go."""
+    if not shutil.which("go"):
+        raise lib.Skipped("there is no go")
+    producer = Path(workspace.path, "producer")
+    build = ["go", "build", "-buildvcs=false", "-o", str(producer), "./examples/producer"]
+    lib.run(build, cwd=Path(lib.ROOT, "dtkv/client/go"))
     cluster = start_cluster(workspace)
     cluster.ctl("mkdir", "shop")
     cluster.ctl("topic", "add", "shop.orders")
-    command = jvm.totals_command([console_url(node) for node in cluster.nodes.values()])
-    published = 0
+    urls = [console_url(node) for node in cluster.nodes.values()]
 
-    def start_worker() -> subprocess.Popen[bytes]:
+    def start(command: list[str]) -> subprocess.Popen[bytes]:
         workspace.processes.append(subprocess.Popen(command))
         return workspace.processes[-1]
 
     def count() -> int:
         return int(cluster.ctl("get", "shop.count", code=None).text or 0)
 
-    def make_busy() -> None:
-        nonlocal published
-        orders = (json.dumps({"id": i, "amount": i}) for i in range(published, published + 300))
-        cluster.ctl("publish", "shop.orders", stdin="\n".join(orders).encode())
-        lib.until(lambda: count() > published, "the worker has begun with the new orders")
-        published += 300
+    def progress() -> None:
+        goal = count() + 100
+        lib.until(lambda: count() >= goal, "orders are published and counted", wait_s=60)
 
-    worker = start_worker()
-    make_busy()
-    cluster.nodes[1].kill()
-    make_busy()
-    cluster.nodes[1].start()
+    workers = [start(jvm.totals_command(urls)) for _ in range(2)]
+    publishing = start([str(producer), str(10**9), *urls])
+    progress()
+    for node in cluster.nodes.values():
+        node.kill()
+        progress()
+        node.start()
     cluster.nodes[2].pause()
-    make_busy()
+    progress()
     cluster.nodes[2].resume()
-    cluster.ctl("move-subtree", "shop", "--to", "new", timeout="30s")
-    make_busy()
-    worker.terminate()
-    check_equal(worker.wait(lib.WAIT_S), 128 + signal.SIGTERM, "exit code")
+    cluster.ctl("move-subtree", "shop", "--to", "new", timeout="60s")
+    progress()
+    check_equal(publishing.poll(), None, "the producer's exit code")
+    publishing.kill()
+    for worker in workers:
+        worker.terminate()
+        check_equal(worker.wait(lib.WAIT_S), 128 + signal.SIGTERM, "exit code")
     queue = cluster.ctl("queue", "show", "shop.orders", "totals", "-o", "json").record()
-    check_equal(queue["held"], 0, "jobs that the worker has left held")
-    start_worker()
-    lib.until(lambda: count() >= published, "all orders are counted")
+    check_equal(queue["held"], 0, "jobs that the workers have left held")
+    published = len(cluster.ctl("read", "shop.orders").lines)
+    start(jvm.totals_command(urls))
+    lib.until(lambda: count() >= published, "all orders are counted", wait_s=60)
     check_equal(count(), published)
-    check_equal(int(cluster.ctl("get", "shop.total").text), sum(range(published)))
+    check_equal(int(cluster.ctl("get", "shop.total").text), sum(range(published + 1)))
 
 
 def test_another_project_uses_the_installed_jar(workspace: lib.Workspace) -> None:

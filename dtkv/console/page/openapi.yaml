@@ -457,7 +457,7 @@ paths:
       operationId: openSession
       tags: [locks]
       summary: Open a session, for locks and temporary keys
-      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/SessionAction'}}}}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/SessionOpening'}}}}
       responses:
         '201':
           description: The session is open.
@@ -470,7 +470,7 @@ paths:
       operationId: renewSession
       tags: [locks]
       summary: Restart a session's time to live
-      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/SessionAction'}}}}
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/SessionRenewal'}}}}
       responses:
         '200':
           description: The session is still open.
@@ -1618,12 +1618,13 @@ components:
         token: {type: integer, format: int64, description: The fencing token.}
         session: {$ref: '#/components/schemas/Id'}
         lease_ms: {type: integer, format: int64, nullable: true, description: Null if it lasts as long as the session.}
-    SessionAction:
+    SessionOpening:
       type: object
-      required: [do]
+      required: [do, ttl_ms]
       properties:
-        do: {type: string, enum: [open, renew]}
-        ttl_ms: {type: integer, format: int64, description: For `open`.}
+        do: {type: string, enum: [open]}
+        ttl_ms: {type: integer, format: int64}
+    SessionRenewal: {type: object, required: [do], properties: {do: {type: string, enum: [renew]}}}
     OpenSession:
       type: object
       required: [session, ttl_ms]

@@ -96,6 +96,16 @@ static bool s_read_condition (txn_reader_t *self, json_t *object, txn_statement_
                 "a condition needs exactly one of exists, index, value, end, position and lock"));
 }
 
+// A large one may be a string, as in responses.
+static bool s_read_delta (const json_t *value, json_int_t *delta)
+{
+    json_t *parsed =
+        json_loadb (json_string_value (value), json_string_length (value), JSON_DECODE_ANY, NULL);
+    const bool is_whole = service_json_integer (parsed ? parsed : value, delta);
+    json_decref (parsed);
+    return is_whole;
+}
+
 static bool s_read_operation (txn_reader_t *self, json_t *object, const s_action_t *action,
                               txn_statement_t *item)
 {
@@ -113,7 +123,7 @@ static bool s_read_operation (txn_reader_t *self, json_t *object, const s_action
     }
     if (by) {
         json_int_t delta;
-        const bool is_whole = service_json_integer (by, &delta);
+        const bool is_whole = s_read_delta (by, &delta);
         txn_set (item, TXN_DELTA, (uint64_t) delta);
         return is_whole || service_json_fail (&self->problem, "by must be a whole number");
     }

@@ -32,7 +32,7 @@ SUBJECTS = {
     "applyDocument.*": "empty",
     "listDirectory|getDocument.*|watch|deleteKey|listQuotas|listTopics|.* list": "directory",
     "getLog|revert.*": "versioned",
-    "useLock acquire": "free_lock",
+    "useLock (acquire|withdraw)": "free_lock",
     "useLock.*|listLocks": "lock",
     "putTopic|.*Partitions|publishByKey": "new_topic",
     ".*Source": "feed",
@@ -52,7 +52,9 @@ FIELDS = {
     "changeKey set_ttl": "ttl_ms",
     "changeKey set_secret": "secret",
     "useLock acquire": "lease_ms value",
+    "useLock withdraw": "session",
     "useLock .*": "session token",
+    "revert .*": "index",
     "useProducer publish": "epoch sequence messages",
     "manageQueue seek": "from",
     "manageQueue cancel": "offset",
@@ -147,6 +149,9 @@ class Call:
 
     def _prepare(self) -> None:
         port, scene, post = self.scene.port, self.scene, self.scene.port.post
+        self.session = scene.session if self.action in ("renew", "release") else 1
+        if self.name in ("renewSession", "closeSession") or self.action == "withdraw":
+            self.session = port.wait(post("session_open", [60000])).body[0]
         if self.name in ("getLog", "revert"):
             count = JOBS if scene.shape == COUNT else 1
             pairs = [[f"{self.path}.{i}", scene.value] for i in range(count)]
@@ -176,7 +181,7 @@ class Call:
                     query[word] = True
                 elif word == "format" and self.action:
                     query[word] = self.action
-        url = route["url"].format(path=path, topic=path, name=name, session=1)
+        url = route["url"].format(path=path, topic=path, name=name, session=self.session)
         return url + "?" * bool(query) + "&".join(f"{k}={encode(v)}" for k, v in query.items())
 
     def _file(self) -> str:
@@ -218,7 +223,7 @@ class Call:
             "path": lambda: (self.path + f".{scene.name}" * is_timer).replace(".", "/"),
             "to": lambda: scene.absent.replace(".", "/"),
             "source": lambda: scene.empty.replace(".", "/"),
-            "session": lambda: scene.session,
+            "session": lambda: self.session,
             "token": lambda: scene.grant if self.name == "useLock" else scene.token,
             "peer": lambda: scene.port.endpoint,
             "service": lambda: scene.port.endpoint,
