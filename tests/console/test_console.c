@@ -55,7 +55,7 @@ START_TEST (a_key_has_an_address)
     dt_buffer_t address = {0};
     console_path_write (&address, "a b.c/d.\0?#%\xc3\xa9.@access", 22);
     dt_buffer_append (&address, "", 1);
-    ck_assert_str_eq ((char *) address.data, "a%20b/c%2Fd/%00%3F%23%25%C3%A9/@access");
+    ck_assert_str_eq ((char *) address.data, "a%20b/c%2Fd/%00%3F%23%25;%C3%A9/@access");
     dt_buffer_deinit (&address);
 }
 END_TEST

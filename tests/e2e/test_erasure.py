@@ -112,6 +112,11 @@ def test_a_team_erases_the_former_names_too(workspace: Workspace) -> None:
         ran = guarded.admin("get", path, "--at", index, code=None)
         check(ran.code != 0 and SECRET not in ran.text, ran)
     check_equal(guarded.admin("get", "shop.a.host", "--at", indexes["shop.a.pw"]).text, "db1")
+    index = str(guarded.admin("put", "shop.b.gone", SECRET, "-o", "json").record()["index"])
+    guarded.admin("rm", "shop.b.gone")
+    guarded.admin("mv", "shop.b", "shop.d")
+    guarded.ask(key, "forget", "--versions", "shop.d.gone", "--yes")
+    guarded.admin("get", "shop.b.gone", "--at", index, code=1)
 
 
 def test_a_misspelt_path_erases_nothing(workspace: Workspace) -> None:

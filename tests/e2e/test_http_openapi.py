@@ -393,7 +393,7 @@ def test_a_listed_path_can_be_passed_back(workspace: Workspace) -> None:
             pages.append(call(operation, 200, limit=1, after=pages[-1]["next_param"], **arguments))
         return [item for page in pages for item in page["items"]]
 
-    names = ["100%25", "a b+c?#", "a/b/", "nginx%2Econf", "é", "%-", "x%2F"]
+    names = ["100%25", "a b+c?#", "a/b/", "nginx%2Econf", "é", "%-", "x%252F"]
     for name in names:
         for kind in "ktl":
             call("createDirectory", 201, path=f"{kind}.{name}")
@@ -401,7 +401,7 @@ def test_a_listed_path_can_be_passed_back(workspace: Workspace) -> None:
         call("putTopic", 201, topic=f"t.{name}.{name}")
         call("putQueue", 201, topic=f"t.{name}.{name}", name=name)
         call("useLock", 200, {"do": "acquire", "lease_ms": HOUR_MS}, path=f"l.{name}.{name}")
-    check_equal(call.http.ask("PUT", "/v1/keys/k/%FF%2F%25/%FE", b"\xfe", {}).status, 201)
+    check_equal(call.http.ask("PUT", "/v1/keys/k/%FF%2F%25;/%FE", b"\xfe", {}).status, 201)
     values = []
     for directory in listed("listDirectory", path="k"):
         (key,) = listed("listDirectory", path=directory["path_param"])

@@ -229,7 +229,7 @@ def test_a_revert_of_the_root_leaves_the_rules_and_quotas(workspace: Workspace) 
     carol = guarded.add("carol", "all misc")
     guarded.admin("quota", "set", "misc", "--keys", "9")
     for flags in ["-n"], ["-m", "as a patch"]:
-        check("rules and quotas stay" in guarded.admin("revert", ".", then, *flags).err, flags)
+        check("access rules, quotas" in guarded.admin("revert", ".", then, *flags).err, flags)
     check_equal(guarded.ask(carol, "get", "misc.k").text, "good")
     check(guarded.ask(eve, "get", "misc.k", code=None).code != 0, "eve stays out")
     check("misc" in guarded.admin("quota", "show").text, "the quota stays")
@@ -244,7 +244,10 @@ def test_a_revert_removes_a_permanent_key_in_the_place_of_a_temporary_one(
     node.ctl("put", "-p", "app.keep", "1")
     for name in "converted", "replaced", "stays":
         node.ctl("put", "--ttl", "1h", f"app.{name}", "temporary")
-    then = now()
+    then = node.ctl(
+        "lock", "app.lock", "--", "sh", "-c", "sleep 0.01; date -u +%FT%T.%3NZ; sleep 0.01"
+    ).text.strip()
+    node.ctl("put", "app.lock", "bad")
     node.ctl("put", "--convert", "app.converted", "bad")
     node.ctl("rm", "app.replaced")
     node.ctl("put", "-p", "app.replaced.k", "bad")

@@ -50,11 +50,11 @@ def test_values_and_documents_come_back_as_they_were_sent(workspace):
     check_equal(packed(200, "GET keys/e/", types=True)["types"]["keys"], {"text": "number"})
     packed(400, "PUT documents/d", {"a": BINARY})
 
-    for name in "a b", "a c+é", "a%2541":
+    for name in "a b", "a c+é", "a%252541":
         text(201, f"PUT keys/n/{name}", "1")
     page = text(200, "GET keys/n/", limit=1)
     check_equal(text(200, "GET keys/n/", after=page["next"])["items"][0]["name"], "a c+é")
-    check_equal([i["name"] for i in text(200, "GET keys/n/", match="%41")["items"]], ["a%41"])
+    check_equal([i["name"] for i in text(200, "GET keys/n/", match="41")["items"]], ["a%2541"])
 
 
 def test_a_bad_request_is_told_what_was_expected(workspace):

@@ -481,7 +481,8 @@ def test_no_restore_revert_import_or_apply_disables_authentication(workspace: Wo
     root = Client(gateway).enable()
     users = node.ctl("get", "app.etcd-auth").out
     for command, code in (
-        (("revert", "app", index), 4),
+        (("revert", "app.etcd-auth", index), 4),
+        (("revert", "app", index), 0),
         (("import", files, "--to", "app"), 4),
         (("apply", empty, "--to", "app", "--prune"), 4),
         (("backup", "restore", backup, "--yes"), 0),

@@ -275,7 +275,7 @@ typedef enum {
     X (HISTORY_SEEK,      181, history_seek,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        PORT, "[ path, writes, time-ms ?, index ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
-       PORT, "[ index, path or spares-past ? ]", .labels = "up to index,path") \
+       PORT, "[ index, path or nil ? ]", .labels = "up to index,path") \
     X (RAISE_INDEX,       166, raise_index,       WRITE,  ADMIN,   NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
        PORT, "[ index ]; the index is at most 2^52", .labels = "to index") \
     X (VERSIONS_SET,      161, versions_set,      WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \

@@ -236,7 +236,8 @@ static void s_report (const s_erasure_t *self)
             ? "note: the whole past of all groups has ended. The nodes now delete their old files, "
               "and a node that is down does so when it returns"
         : self->only_hides
-            ? "note: no read shows the earlier values any more. They stay in the nodes' files for "
+            ? "note: no read of this path shows its earlier values any more. They stay in the "
+              "nodes' files for "
               "past-age (24 hours by default), and then until later writes replace those files. An "
               "operator can delete them at once with the same command"
             : "note: the values stay in the files of the groups below feature level 13; run dtctl "

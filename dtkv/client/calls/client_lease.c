@@ -104,7 +104,7 @@ int dt_client_forget_async (dt_client_t *self, uint64_t index, const dt_call_opt
 int client_compact_async (dt_client_t *self, uint64_t index, const dt_call_options_t *options,
                           dt_callback_t *callback, void *user)
 {
-    const client_element_t body[] = {client_as_number (index), client_as_number (1)};
+    const client_element_t body[] = {client_as_number (index), {.kind = CLIENT_AS_NIL}};
     return client_send (self, DT_OPERATION_FORGET, body, 2, options, callback, user);
 }
 

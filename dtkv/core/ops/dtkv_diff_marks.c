@@ -9,10 +9,17 @@
 // Of one path. If it had more, the last item has no new name.
 enum { RENAMES_MAX = 64 };
 
-static void s_write_node (dt_buffer_t *out, const dt_buffer_t *value)
+static uint64_t s_flags_before (const dtkv_event_t *event)
+{
+    msgpack_cursor_t image = dtkv_cursor_of (dtkv_event_before (event), event->before_bytes);
+    (void) msgpack_cursor_array (&image);
+    return msgpack_cursor_uint (&image);
+}
+
+static void s_write_node (dt_buffer_t *out, uint64_t flags, const dt_buffer_t *value)
 {
     msgpack_write_array (out, 2);
-    msgpack_write_uint (out, 0);
+    msgpack_write_uint (out, flags);
     msgpack_write_bin (out, value->data, (uint32_t) value->bytes);
 }
 
@@ -22,9 +29,9 @@ static void s_write_item (dt_buffer_t *out, const dtkv_event_t *event, const dt_
     msgpack_write_array (out, 4);
     msgpack_write_uint (out, has_after ? DTKV_DIFF_CHANGED : DTKV_DIFF_REMOVED);
     msgpack_write_bin (out, event->path, event->path_bytes);
-    s_write_node (out, before);
+    s_write_node (out, s_flags_before (event) & DTKV_NODE_DIRECTORY, before);
     if (has_after) {
-        s_write_node (out, &(dt_buffer_t){0});
+        s_write_node (out, 0, &(dt_buffer_t){0});
     } else {
         msgpack_write_nil (out);
     }
@@ -72,13 +79,6 @@ static bool s_write_marks (const dtkv_view_t *view, dtkv_changes_t changes, dt_b
     return has_marks;
 }
 
-static bool s_removes_key (const dtkv_event_t *event)
-{
-    msgpack_cursor_t image = dtkv_cursor_of (dtkv_event_before (event), event->before_bytes);
-    (void) msgpack_cursor_array (&image);
-    return event->after_bytes == 0 && !(msgpack_cursor_uint (&image) & DTKV_NODE_DIRECTORY);
-}
-
 bool dtkv_diff_lacks_renames (const dtkv_view_t *view, const dtkv_request_t *request,
                               dtkv_changes_t changes)
 {
@@ -86,7 +86,7 @@ bool dtkv_diff_lacks_renames (const dtkv_view_t *view, const dtkv_request_t *req
         request->scan.marked[0] ? view->history->renames.unknown_index : 0;
     for (; unknown_index != 0 && changes.at < changes.end; changes.at++) {
         raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
-        if (changes.at->first->index <= unknown_index && s_removes_key (changes.at->first)) {
+        if (changes.at->first->index <= unknown_index && changes.at->first->after_bytes == 0) {
             return true;
         }
     }
@@ -103,7 +103,7 @@ static uint32_t s_write_renames (const dtkv_view_t *view, dtkv_changes_t changes
         const dtkv_event_t *event = changes.at->first;
         const dtkv_renames_event_t removal = {event->index, event->position,
                                               dtkv_event_path (event)};
-        if (!s_removes_key (event) || !dtkv_renames_find (&view->history->renames, removal, &to) ||
+        if (event->after_bytes > 0 || !dtkv_renames_find (&view->history->renames, removal, &to) ||
             dtkv_slice_compare (dtkv_slice_of (&to), dtkv_slice_of (&last)) == 0) {
             continue;
         }

@@ -16,9 +16,9 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
         msgpack_cursor_has_bytes (&decoder->cursor)) {
         decoder->left--;
         request->scan.erased = msgpack_cursor_bytes (&decoder->cursor);
-    } else if (decoder->left > 0 && msgpack_cursor_kind (&decoder->cursor) == MSGPACK_KIND_UINT) {
+    } else if (decoder->left > 0 && msgpack_cursor_take_nil (&decoder->cursor)) {
         decoder->left--;
-        request->scan.spares_past = msgpack_cursor_uint (&decoder->cursor) == 1;
+        request->scan.spares_past = true;
     }
 }
 

@@ -435,36 +435,51 @@ static dt_bytes_t s_name (const json_t *rename, size_t which)
     return dt_bytes (json_string_value (name), json_string_length (name));
 }
 
-// If a rename has led into `path`, the name that corresponds to that path before; otherwise empty.
-static dt_bytes_t s_former_name (const json_t *rename, dt_bytes_t path)
+// If a rename has led to `path`, or to a place above or below it, the name before that; otherwise empty.
+static dt_bytes_t s_former_name (const json_t *rename, dt_bytes_t path, dt_buffer_t *name)
 {
     const dt_bytes_t from = s_name (rename, 0), to = s_name (rename, 1);
-    if (!client_path_is_within (to, path)) {
-        return dt_bytes (NULL, 0);
+    dt_buffer_clear (name);
+    if (client_path_is_within (path, to)) {
+        dt_buffer_append (name, from.data, from.bytes);
+        dt_buffer_append (name, (const char *) path.data + to.bytes, path.bytes - to.bytes);
     }
-    const size_t rest = to.bytes - path.bytes;
-    const bool is_alike =
-        from.bytes > rest && memcmp ((const char *) from.data + from.bytes - rest,
-                                     (const char *) to.data + path.bytes, rest) == 0;
-    return dt_bytes (from.data, from.bytes - (is_alike ? rest : 0));
+    return client_path_is_within (to, path) ? from : dt_bytes (name->data, name->bytes);
 }
 
-// A map is iterated in the order of insertion, so the loop reaches the names that it adds.
+static bool s_is_covered (const json_t *names, dt_bytes_t path)
+{
+    while (path.bytes > 0 && !document_map_get (names, path)) {
+        path = document_directory (document_prefix (path));
+    }
+    return path.bytes > 0;
+}
+
+// A map is iterated in the order of insertion, so the loop reaches the names that it adds. Renames in a
+// circle can make them longer without end.
 bool document_past_former_names (service_caller_t *caller, dt_bytes_t path, json_t **names)
 {
+    enum { NAMES_MAX = 100 };
     json_t *renames = json_array ();
     const int code = s_list_renames (caller, s_readable_top (caller, path), renames);
+    dt_buffer_t name = {0};
+    bool is_whole = code == DT_SUCCESS;
     document_map_set (names, path, json_true ());
     for (void *at = json_object_iter (*names); at; at = json_object_iter_next (*names, at)) {
         for (size_t i = 0; i < json_array_size (renames); i++) {
             const dt_bytes_t former =
-                s_former_name (json_array_get (renames, i), document_map_name (at));
-            if (former.bytes > 0 && !client_path_is_within (former, path)) {
+                s_former_name (json_array_get (renames, i), document_map_name (at), &name);
+            if (former.bytes == 0 || s_is_covered (*names, former)) {
+                continue;
+            }
+            is_whole &= json_object_size (*names) <= NAMES_MAX;
+            if (json_object_size (*names) <= NAMES_MAX) {
                 document_map_set (names, former, json_true ());
             }
         }
     }
+    dt_buffer_deinit (&name);
     (void) json_object_deln (*names, path.data, path.bytes);
     json_decref (renames);
-    return code == DT_SUCCESS;
+    return is_whole;
 }

@@ -183,11 +183,14 @@ static bool s_is_same (const dt_diff_item_t *item)
            dtkv_bytes_compare (before.data, before.bytes, after.data, after.bytes) == 0;
 }
 
-// Old rules would let revoked keys in again, so they go back only if the revert names them.
-static bool s_is_rule (const document_revert_t *self, dt_bytes_t path)
+// Old rules would let revoked keys and users in again, so they go back only if the revert names them.
+static bool s_is_rule (const document_revert_t *self, const dt_diff_item_t *item)
 {
+    const dt_bytes_t path = item->path;
     static const char *const tops[] = {DTKV_ACCESS_PATH, PROTOCOL_QUOTA_PATH};
-    bool is = false;
+    bool is =
+        path.bytes > self->options.path.bytes &&
+        (document_is_etcd_users (item->before.value) || document_is_etcd_users (item->after.value));
     for (size_t i = 0; self->options.path.bytes == 0 && i < sizeof tops / sizeof *tops; i++) {
         is |=
             dtkv_path_is_below (path.data, path.bytes, (const uint8_t *) tops[i], strlen (tops[i]));
@@ -201,8 +204,11 @@ static int s_admit (void *user, const dt_diff_item_t *item)
     if (!self->is_kept && s_is_same (item)) {
         return 0;
     }
-    if (s_is_rule (self, item->path)) {
+    if (s_is_rule (self, item)) {
         self->skips_rules = true;
+        if (item->has_after) {
+            s_keep_parents (self, item->path);
+        }
         return 0;
     }
     if (item->has_after && document_is_etcd_users (item->after.value)) {
@@ -234,10 +240,11 @@ static int s_admit (void *user, const dt_diff_item_t *item)
     if (item->has_before && item->before.flags & DT_VERSION_LOST) { // It was lost just now.
         return document_revert_refuse_changed (self->caller);
     }
-    // A temporary key does not come back, but the permanent one in its place was not there either.
+    // A temporary key or a lock does not come back, but what is permanent in its place was not there either.
     dt_diff_item_t own = *item;
     if (own.has_after && !(own.after.flags & DOCUMENT_REVERT_STAYS) && own.has_before &&
-        (own.before.flags & (DT_NODE_TEMPORARY | DT_NODE_DIRECTORY)) == DT_NODE_TEMPORARY) {
+        own.before.flags & (DT_NODE_TEMPORARY | DT_NODE_LOCK) &&
+        !(own.before.flags & own.after.flags & DT_NODE_DIRECTORY)) {
         own = (dt_diff_item_t){
             .kind = DT_DIFF_CREATED, .path = item->path, .has_after = true, .after = item->after};
     }

@@ -50,7 +50,7 @@ struct document_revert {
     bool knows_mounts;
 
     // What stays as it is.
-    bool skips_rules;           // Access rules or quotas differ, and stay.
+    bool skips_rules;           // Access rules, quotas or etcd's users differ, and stay.
     document_skipped_t left;    // Locks and temporary nodes.
     document_skipped_t topics;  // Topics and consumers that differ.
     document_skipped_t mounted; // Directories that did not exist then, and are mount points now.

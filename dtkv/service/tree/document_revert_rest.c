@@ -42,7 +42,7 @@ void document_revert_say_temporary (const document_revert_t *self)
 {
     (void) s_say (self, &self->left, "locks and temporary keys stay unchanged");
     if (self->skips_rules) {
-        self->caller->note (self->caller, "access rules and quotas stay unchanged");
+        self->caller->note (self->caller, "access rules, quotas and etcd's users stay unchanged");
     }
 }
 

@@ -534,7 +534,7 @@ static void s_take_marks (void *user, const dt_result_t *reply)
     for (dt_diff_item_t item; !self->is_malformed && dt_diff_item_next (&items, &item);) {
         if (document_is_types (item.path)) {
             s_note_part (self->secrets, item.path, item.before.value, item.before.value);
-        } else {
+        } else if (!(item.before.flags & DT_NODE_DIRECTORY)) {
             s_take_rename (self->secrets, &item);
         }
     }
