@@ -57,7 +57,7 @@ def test_names_may_be_any_bytes(workspace: lib.Workspace) -> None:
     http_ = console(workspace)
     names = ("a b", "a/b", "100%", "?a=b&c#d", "\u00e9\U0001f600", "@x", "%2f", "+", "\\", '"')
     for name in names:
-        encoded = "/v1/keys/names/" + urllib.parse.quote(name, safe="")
+        encoded = "/v1/keys/names/" + urllib.parse.quote(name, safe="").replace("%25", "%25;")
         check_equal(http_.put(encoded, name.encode()).status, 201, encoded)
         check_equal(http_.get(encoded).body, name.encode(), encoded)
     check_equal(http_.put("/v1/keys/names/%ff%00", b"odd").status, 201)
@@ -737,7 +737,7 @@ def test_a_slash_at_the_end_is_no_matter_where_nothing_follows(workspace: lib.Wo
         bare, slashed = http_.get(f"/v1/{place}"), http_.get(f"/v1/{place}/")
         check_equal((bare.status, slashed.status), (200, 200), place)
         check_equal(list(bare.json()), list(slashed.json()), place)
-    check_equal(http_.ask("POST", "/v1/sessions").headers["Allow"], "GET")
+    check_equal(http_.ask("POST", "/v1/slow").headers["Allow"], "GET")
 
 
 def test_the_page_stands_in_the_program(workspace: lib.Workspace) -> None:

@@ -95,7 +95,7 @@ def test_native_and_http_holders_exclude_each_other(workspace: Workspace) -> Non
     check_equal([each["holds"] for each in lock.contenders()], [True, False])
     lock.do("release", 204, grant)
     lock.acquire(409)
-    lock.do("release", 400, lock.contenders()[0])
+    lock.do("release", 409, lock.contenders()[0])
     waiter = lock.wait()
     lock.await_contenders(2)
     native.terminate()

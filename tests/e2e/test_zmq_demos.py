@@ -105,9 +105,9 @@ def disturb_one_order(relay, node, direct):
     relay.serve("release", 200)
 
     taken = relay.lose_reply("take")
-    check_equal(relay.serve("take", 200)["items"], [])
-    give_back(taken)
-    give_back(relay.serve("take", 200))
+    again = relay.serve("take", 200)
+    check_equal(again["items"], taken["items"], "the job of the lost reply")
+    give_back(again)
     relay.serve("transaction", 409)
     relay.lose_reply("transaction")
 

@@ -1,7 +1,6 @@
 #include "dtkv/service/tree/document_past.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 #include "base/dt_calendar.h"
 #include "base/dt_moment_posix.h"
@@ -13,6 +12,7 @@
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_types.h"
+#include "transport/protocol/protocol_stamp.h"
 
 typedef struct {
     service_caller_t *caller;
@@ -166,10 +166,13 @@ static uint64_t s_search_earliest (const s_choice_t *refused, uint64_t time_ms)
 {
     s_choice_t self = {refused->caller, refused->path, .use = refused->use};
     const uint64_t named_ms = s_earliest_ms (refused->result);
-    struct timespec now;
-    (void) timespec_get (&now, TIME_UTC);
+    // Right after an erasure, the group allows for a leader whose clock is ahead. Name no time before it has come.
+    const int64_t ahead_ms = (int64_t) (named_ms - service_wall_ms ());
+    if (ahead_ms > 0 && ahead_ms <= PROTOCOL_SKEW_MS) {
+        service_sleep ((uint32_t) ahead_ms);
+    }
     uint64_t low = named_ms > time_ms ? named_ms : time_ms;
-    uint64_t high = (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
+    uint64_t high = service_wall_ms ();
     if (s_reaches (&self, low)) {
         high = low;
     } else if (!s_reaches (&self, high)) {
