@@ -167,6 +167,10 @@ def test_totals_stay_exact(workspace: lib.Workspace) -> None:
     def count() -> int:
         return int(cluster.ctl("get", "shop.count", code=None).text or 0)
 
+    def queue(figure: str) -> int:
+        shown = cluster.ctl("queue", "show", "shop.orders", "totals", "-o", "json")
+        return int(shown.record()[figure])
+
     def progress() -> None:
         goal = count() + 100
         lib.until(lambda: count() >= goal, "orders are published and counted", wait_s=60)
@@ -184,12 +188,14 @@ def test_totals_stay_exact(workspace: lib.Workspace) -> None:
     cluster.ctl("move-subtree", "shop", "--to", "new", timeout="60s")
     progress()
     check_equal(publishing.poll(), None, "the producer's exit code")
+    # A node that dies in the middle of a take strands its jobs until their lease ends.
+    taken = queue("next")
+    lib.until(lambda: queue("position") >= taken, "the jobs so far are finished", wait_s=60)
     publishing.kill()
     for worker in workers:
         worker.terminate()
         check_equal(worker.wait(lib.WAIT_S), 128 + signal.SIGTERM, "exit code")
-    queue = cluster.ctl("queue", "show", "shop.orders", "totals", "-o", "json").record()
-    check_equal(queue["held"], 0, "jobs that the workers have left held")
+    check_equal(queue("held"), 0, "jobs that the workers have left held")
     published = len(cluster.ctl("read", "shop.orders").lines)
     start(jvm.totals_command(urls))
     lib.until(lambda: count() >= published, "all orders are counted", wait_s=60)

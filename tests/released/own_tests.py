@@ -14,9 +14,11 @@ from lib import Failure, Workspace, check, run
 CORRECTED: dict[str, tuple[tuple[str, str, str], ...]] = {
     "dtctl": (
         ("http_tokens", '"access", "rm", "alice"', '"access", "rm", "alice", "--keep-others"'),
+        ("types", '"secret":["open"]', '"secret":["old","open"]'),  # A former name of a secret.
     ),
     "dtd": (
         ("zmq_api", 'page["next"].split(".")[1]', 'page["next"].split(".")[1].split("@")[0]'),
+        ("zmq_api", '"a%2541"', '"a%25;41"'),  # An upgrade step.
         (  # The manual allows new fields in responses.
             "http_openapi",
             "import lib\n",

@@ -113,9 +113,10 @@ def test_a_released_node_with_a_backup_does_not_count_among_empty_ones(
     number = cluster.leader()
     leader = cluster.nodes[number]
     restored.start(wait=False)
-    leader.wait_log("refuse node=1: that node was restored from a backup")
+    # It stops by itself. The leader logs the conflict only if its one last message arrives.
+    restored.wait_log("this node was restored from a backup, but th.* started without it")
     check(restored.ctl("-t", "1s", "get", "k", code=None).text != "saved", "the other store")
-    check("refuses node 1" in leader.ctl("cluster", code=6).err, "dtctl says why")
+    check("node 1 refuses node" in leader.ctl("cluster", code=6).err, "dtctl says why")
     cluster.nodes[5 - number].kill()
     check(leader.ctl("-t", "2s", "put", "k", "alone", code=None).code != 0, "a write on one disk")
 

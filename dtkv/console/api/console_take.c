@@ -28,8 +28,7 @@ typedef struct {
     dt_taken_t taken; // The last take. Its token is 0 once it has been ended.
     bool is_reading;  // It waits in a read, and nothing has been sent to end that.
     bool is_answered;
-    bool
-        is_repeated; // The take is that of another copy of the request, whose worker may have its jobs.
+    bool is_repeated; // The take is another copy's, whose worker may have its jobs.
 } s_poll_t;
 
 typedef struct {
