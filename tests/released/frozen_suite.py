@@ -12,8 +12,8 @@ CERTAIN = ("wrong", "refused", "broken")
 REASONS = (*CERTAIN, "racy")
 
 # How lib.py, the client cases and Node.js name a failed test, and how they end.
-FAILED = re.compile(r"^(\w+) FAILED \(|^not ok \d+ - (.+)", re.M)
-FINISHED = re.compile(r"^\d+ passed, \d+ failed|^# fail \d+", re.M)
+FAILED = re.compile(r"^(\w+) FAILED \(|^\N{HEAVY MULTIPLICATION X} (.+) \([\d.]+ms\)$", re.M)
+FINISHED = re.compile(r"^\d+ passed, \d+ failed|^\N{INFORMATION SOURCE} fail \d+", re.M)
 
 
 class Result(NamedTuple):
@@ -43,7 +43,8 @@ def _result(case: ElementTree.Element) -> Result:
     program, output, skip = case.get("name"), case.findtext("system-out", ""), case.find("skipped")
     if case.find("failure") is None and (skip is None or skip.get("message").startswith("SKIP_")):
         return Result(program, output, [], skip is not None)
-    names = [re.sub(r"\W+", "_", "".join(found)) for found in FAILED.findall(output)]
+    failed = dict.fromkeys(FAILED.findall(output))  # Node.js names each one twice.
+    names = [re.sub(r"\W+", "_", "".join(found)) for found in failed]
     return Result(program, output, names if names and FINISHED.search(output) else ["-"], False)
 
 
