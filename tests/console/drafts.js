@@ -10,8 +10,15 @@ const [program, address, writer, lister] = process.argv.slice(2);
 const { browser, context } = await launch(program);
 const page = await context.newPage();
 const signIn = (file) => page.getByLabel('Client key file').setInputFiles(file);
-const signOut = () => page.locator('#who').click();
 const row = page.locator('.long [href="#/keys/app/db"]');
+
+// A sign-out also forgets the place in the tree.
+async function changeUser(file) {
+  await page.locator('#who').click();
+  await signIn(file);
+  await page.locator('#who').waitFor();
+  await page.goto(`${address}#/keys/app/db`);
+}
 
 await page.goto(`${address}#/keys/app/db`);
 await signIn(writer);
@@ -20,12 +27,10 @@ await typeValue(page, 'db2');
 await page.reload();
 await awaitValue(page, 'db2');
 
-await signOut();
-await signIn(lister);
+await changeUser(lister);
 await row.waitFor();
 assert.doesNotMatch(await page.locator('main').textContent(), /db[12]/);
 
-await signOut();
-await signIn(writer);
+await changeUser(writer);
 await awaitValue(page, 'db1');
 await browser.close();
