@@ -14,6 +14,6 @@ endif ()
 # The edges of the pure part: files that talk to the operating system.
 dt_library (dt_base_posix
     SOURCES dt_env_posix.c dt_heap_posix.c dt_log_line_posix.c dt_log_queue_posix.c dt_streams_posix.c
-            dt_file_watch_posix.c dt_moment_posix.c dt_path_posix.c dt_resources_posix.c dt_settings_posix.c
+            dt_file_watch_posix.c dt_moment_posix.c dt_path_posix.c dt_pause_posix.c dt_resources_posix.c dt_settings_posix.c
     LINK dt_base)
 target_link_libraries (dt_base_posix PRIVATE Threads::Threads) # for the queue of log lines, and dt_heap_grow

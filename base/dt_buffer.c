@@ -38,15 +38,20 @@ void dt_buffer_grow (dt_buffer_t *self, size_t bytes)
 
 void dt_buffer_printf (dt_buffer_t *self, const char *format, ...)
 {
+    char first[256]; // Most texts are formatted only once.
     va_list arguments;
     va_start (arguments, format);
-    int bytes = vsnprintf (NULL, 0, format, arguments);
+    int bytes = vsnprintf (first, sizeof first, format, arguments);
     va_end (arguments);
     dt_assert (bytes >= 0);
     char *place = (char *) dt_buffer_reserve (self, (size_t) bytes + 1);
-    va_start (arguments, format);
-    vsnprintf (place, (size_t) bytes + 1, format, arguments);
-    va_end (arguments);
+    if ((size_t) bytes < sizeof first) {
+        memcpy (place, first, (size_t) bytes + 1);
+    } else {
+        va_start (arguments, format);
+        vsnprintf (place, (size_t) bytes + 1, format, arguments);
+        va_end (arguments);
+    }
     self->bytes += (size_t) bytes;
 }
 

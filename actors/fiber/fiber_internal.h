@@ -21,10 +21,9 @@
 #include "actors/fiber/fiber_condition.h"
 #include "actors/fiber/fiber_dispatcher.h"
 #include "actors/fiber/fiber_group.h"
+#include "actors/fiber/fiber_frame.h"
 #include "actors/fiber/fiber_queue.h"
-#include "actors/fiber/fiber_sanitizer.h"
 #include "actors/fiber/fiber_stack.h"
-#include "actors/fiber/fiber_switch.h"
 #include "actors/fiber/fiber_timer.h"
 
 #define FIBER_NAME_BYTES 40
@@ -51,12 +50,6 @@ struct fiber_waiter {
     fiber_waiter_t *next;
     fiber_waiter_t *previous;
 };
-
-// A stack that can be switched to: a fiber's or the thread's.
-typedef struct {
-    fiber_context_t context;
-    fiber_sanitizer_t sanitizer;
-} fiber_frame_t;
 
 typedef struct {
     fiber_fn *fn;
@@ -224,9 +217,6 @@ void fiber_dispatcher_end_round (fiber_dispatcher_t *self);
 
 // Run ready fibers until none is left in this round.
 void fiber_dispatcher_run_ready (fiber_dispatcher_t *self);
-
-// Leave one stack for another.
-void fiber_frame_switch (fiber_frame_t *from, fiber_frame_t *to, int ending);
 
 // fiber.c
 

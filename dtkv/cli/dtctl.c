@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/dt_pause_posix.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/service/service_retry.h"
 
@@ -150,7 +151,7 @@ int dtctl_connect_when_writable (dtctl_t *self)
                             dt_code_text (DT_READ_ONLY));
             remind_ms = dtctl_now_ms () + S_REMIND_MS;
         }
-        service_sleep (S_RETRY_MS);
+        dt_pause_ms (S_RETRY_MS);
         rc = s_connect (self, true);
         rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : rc;
     }

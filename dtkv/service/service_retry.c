@@ -2,6 +2,7 @@
 
 #include <time.h>
 
+#include "base/dt_pause_posix.h"
 #include "transport/protocol/protocol_code.h"
 
 static uint64_t s_clock_ms (clockid_t clock)
@@ -19,12 +20,6 @@ uint64_t service_now_ms (void)
 uint64_t service_wall_ms (void)
 {
     return s_clock_ms (CLOCK_REALTIME);
-}
-
-void service_sleep (uint32_t duration_ms)
-{
-    const struct timespec pause = {duration_ms / 1000, (long) (duration_ms % 1000) * 1000000};
-    (void) nanosleep (&pause, NULL);
 }
 
 service_retry_t service_retry (uint64_t timeout_ms, uint32_t pause_ms,
@@ -48,7 +43,7 @@ bool service_retry_wait (const service_retry_t *self)
     if (service_retry_is_over (self)) {
         return false;
     }
-    service_sleep (self->pause_ms);
+    dt_pause_ms (self->pause_ms);
     return true;
 }
 

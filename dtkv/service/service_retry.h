@@ -24,9 +24,6 @@ uint64_t service_now_ms (void);
 // Milliseconds since 1970, by this machine's clock.
 uint64_t service_wall_ms (void);
 
-// Sleep. A signal may end the sleep early.
-void service_sleep (uint32_t duration_ms);
-
 // Begin. A timeout of UINT64_MAX never ends.
 service_retry_t service_retry (uint64_t timeout_ms, uint32_t pause_ms,
                                bool (*is_interrupted) (void));

@@ -47,25 +47,6 @@ static void s_put (const txn_marker_t *self, const s_value_t *value, dt_txn_t *t
     dt_txn_put_temp (txn, s_path (self), dt_text (value->text), self->ttl_ms, DT_PARENTS);
 }
 
-#define TOKEN_MODULUS UINT64_C (100000000000)
-
-txn_mark_t txn_mark_of_token (uint64_t token)
-{
-    const uint64_t digits = token % (TOKEN_MODULUS - 1) + 1;
-    return (txn_mark_t){TXN_MARK_DONE, (int) (digits / 100000000), (int) (digits / 100000 % 1000),
-                        (int) (digits % 100000)};
-}
-
-uint64_t txn_mark_token (txn_mark_t mark, uint64_t later_index)
-{
-    const uint64_t digits =
-        (uint64_t) mark.status * 100000000 + (uint64_t) mark.code * 100000 + (uint64_t) mark.reason;
-    if (mark.kind != TXN_MARK_DONE || digits == 0 || digits - 1 > later_index) {
-        return 0;
-    }
-    return later_index - (later_index - (digits - 1)) % (TOKEN_MODULUS - 1);
-}
-
 void txn_marker_guard (const txn_marker_t *self, txn_mark_kind_t kind, dt_txn_t *txn)
 {
     if (!self) {
@@ -104,12 +85,12 @@ dt_txn_t *txn_marker_end (const txn_marker_t *self, const txn_mark_t *mark)
     return txn;
 }
 
-dt_txn_t *txn_marker_replace (const txn_marker_t *self, txn_mark_t old, txn_mark_t mark,
-                              dt_bytes_t results)
+dt_txn_t *txn_marker_add_results (const txn_marker_t *self, txn_mark_kind_t kind,
+                                  dt_bytes_t results)
 {
-    const s_value_t before = s_value (self, old), after = s_value (self, mark);
+    const s_value_t before = s_value (self, (txn_mark_t){.kind = kind});
     dt_buffer_t value = {0};
-    dt_buffer_append (&value, after.text, strlen (after.text));
+    dt_buffer_append (&value, before.text, strlen (before.text));
     dt_buffer_append (&value, results.data, results.bytes);
     dt_txn_t *txn = dt_txn_new ();
     dt_txn_if_value (txn, s_path (self), dt_text (before.text));

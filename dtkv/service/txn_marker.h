@@ -32,16 +32,11 @@ typedef enum {
     TXN_MARK_BEGUN = 'b', // A write that cannot be part of a transaction may be under way.
 } txn_mark_kind_t;
 
-// The outcome of a request. Only a refusal has the numbers, and a take keeps its token in them.
+// The outcome of a request. Only a refusal has the numbers.
 typedef struct {
     txn_mark_kind_t kind;
     int status, code, reason;
 } txn_mark_t;
-
-// The numbers have space for the last digits of a token. The second function finds the others, from an index
-// that the token's group has reached since. It returns 0 if the mark has no token.
-txn_mark_t txn_mark_of_token (uint64_t token);
-uint64_t txn_mark_token (txn_mark_t mark, uint64_t later_index);
 
 // Add an operation that writes the mark, or makes the whole transaction fail if the number has been
 // used or passed. Nothing is added if `self` is NULL.
@@ -55,9 +50,9 @@ dt_txn_t *txn_marker_seal (const txn_marker_t *self, txn_mark_t mark);
 // Replace this request's TXN_MARK_BEGUN. If `mark` is NULL, its number becomes free again.
 dt_txn_t *txn_marker_end (const txn_marker_t *self, const txn_mark_t *mark);
 
-// Replace this request's mark, if the marker still has it, by another one and the results of the request.
-dt_txn_t *txn_marker_replace (const txn_marker_t *self, txn_mark_t old, txn_mark_t mark,
-                              dt_bytes_t results);
+// Add the request's results to its mark, if the marker still has that.
+dt_txn_t *txn_marker_add_results (const txn_marker_t *self, txn_mark_kind_t kind,
+                                  dt_bytes_t results);
 
 // If the marker, with or without a number, still has this value, make it match no request. It keeps its
 // number and its expiry.

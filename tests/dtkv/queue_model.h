@@ -16,6 +16,8 @@ enum { MODEL_QUEUES = 2, MODEL_OFFSETS = 200, MODEL_TAKES = 8, MODEL_SESSIONS = 
 typedef struct {
     int token, session, count, lease_ms;
     int due_ms; // The end of its wait.
+    int name;
+    bool is_repeated;
 } model_take_t;
 
 typedef struct {

@@ -19,7 +19,9 @@
 
 // All times are multiples of TICK_MS, so that requests often meet a deadline exactly.
 // The last FLOW_SEEDS run at feature level 11, with turns, rates and cancellations.
+// NAMED_SEEDS follow at level 13, where takes have names.
 enum {
+    NAMED_SEEDS = 20,
     FLOW_SEEDS = 30,
     SEEDS = 90,
     ENTRIES = 800,
@@ -38,6 +40,7 @@ static const char *const s_messages[] = {"['v']", "['v' '']", "['v' 'a']",
                                          "[nil 'b' 'h' 'a']"}; // By key.
 
 static queue_model_t s_model;
+static bool s_has_names;
 static bool s_prefers_order;   // In this run.
 static bool s_has_flow;        // Likewise.
 static model_queue_t *s_queue; // The one that the current request is for.
@@ -150,6 +153,29 @@ static int s_draw_token (void)
 
 // --- workers -------------------------------------------------------------------------------------
 
+// The token of an earlier copy of the take, or 0. *count is the number of its jobs.
+static int s_repeat (model_take_t take, int *count)
+{
+    int token = 0;
+    for (model_job_t *job = s_queue->jobs; job < s_queue->jobs + s_queue->next; job++) {
+        if (job->take.name == take.name && job->take.session == take.session &&
+            queue_model_holds (&s_model, job, token ? token : job->take.token)) {
+            token = job->take.token;
+            job->take.is_repeated = true;
+            job->due_ms = s_model.now_ms + job->take.lease_ms;
+            ++*count;
+        }
+    }
+    for (model_take_t *at = s_queue->takes; !token && at < s_queue->takes + s_queue->take_count;
+         at++) {
+        if (at->name == take.name && at->session == take.session && at->due_ms > s_model.now_ms) {
+            token = at->token;
+            at->is_repeated = true;
+        }
+    }
+    return token;
+}
+
 static void s_take (void)
 {
     model_session_t *session = &s_model.sessions[s_below (MODEL_SESSIONS)];
@@ -163,7 +189,8 @@ static void s_take (void)
         s_kv.context.session_id = (uint64_t) session->id;
     }
     s_ask_queue ();
-    ASK ("%d %d %d %d]", take.count, wait_ms, take.lease_ms, id);
+    take.name = s_has_names ? s_below (4) : 0;
+    ASK ("%d %d %d %d nil %d]", take.count, wait_ms, take.lease_ms, id, take.name);
     if (id && id != s_queue->id) {
         s_apply (PROTOCOL_TAKE, DTKV_NOT_FOUND);
         return;
@@ -173,12 +200,16 @@ static void s_take (void)
     }
     take.lease_ms = take.lease_ms ? take.lease_ms : s_queue->settings[PROTOCOL_QUEUE_LEASE_MS];
     take.due_ms = s_model.now_ms + MIN (wait_ms, take.lease_ms);
-    const int count = queue_model_take (&s_model, s_queue, take);
-    if (count == 0 && wait_ms > 0) {
-        s_queue->takes[s_queue->take_count++] = take;
+    int count = 0, token = take.name ? s_repeat (take, &count) : 0;
+    if (!token) {
+        count = queue_model_take (&s_model, s_queue, take);
+        token = count || wait_ms ? take.token : 0;
+        if (count == 0 && wait_ms > 0) {
+            s_queue->takes[s_queue->take_count++] = take;
+        }
     }
-    EXPECT ("[%d %d %d %d %d %d %d]", s_queue->id, count || wait_ms ? take.token : 0, count,
-            take.lease_ms, s_queue->missed, queue_model_blocked (s_queue),
+    EXPECT ("[%d %d %d %d %d %d %d]", s_queue->id, token, count, take.lease_ms, s_queue->missed,
+            queue_model_blocked (s_queue),
             queue_model_open (s_queue) + s_model.end - queue_model_next (s_queue));
     s_apply (PROTOCOL_TAKE, 0);
 }
@@ -203,9 +234,10 @@ static void s_extend (void)
 static void s_end (void)
 {
     const int token = s_draw_token ();
+    const bool gives_up = s_has_names && s_below (2);
     int count = 0;
     for (model_job_t *job = s_queue->jobs; job < s_queue->jobs + s_queue->next; job++) {
-        if (queue_model_holds (&s_model, job, token)) {
+        if (queue_model_holds (&s_model, job, token) && !(gives_up && job->take.is_repeated)) {
             queue_model_uncount_start (&s_model, s_queue, job);
             queue_model_settle (&s_model, s_queue, job,
                                 (model_outcome_t){.action = PROTOCOL_SETTLE_RELEASE});
@@ -214,7 +246,7 @@ static void s_end (void)
     }
     queue_model_end_wait (s_queue, token);
     s_ask_queue ();
-    ASK ("%d]", token);
+    ASK ("%d %s]", token, gives_up ? "0" : "nil");
     EXPECT ("%d", count);
     s_apply (PROTOCOL_TAKE_END, s_if_found (0));
 }
@@ -685,7 +717,7 @@ static void s_read_jobs (void)
 static void s_tell_level (dtkv_store_t *store)
 {
     if (s_model.keeps_leases) {
-        dtkv_store_tell_level (store, DT_LEVEL_CORRECTIONS);
+        dtkv_store_tell_level (store, s_has_names ? DT_LEVEL_SAFE_DEFAULTS : DT_LEVEL_CORRECTIONS);
     }
 }
 
@@ -737,6 +769,8 @@ static void s_write (void)
         s_clock (); // The model serves a take as soon as its rate allows, and the store needs an entry.
     } else if (s_has_flow && s_below (15) == 0) {
         s_cancel ();
+    } else if (s_has_names && writes[at].write == s_remove) { // The model knows no removed names.
+        s_take ();
     } else {
         (s_prefers_order && !s_queue->id ? s_set : writes[at].write) ();
     }
@@ -749,6 +783,7 @@ START_TEST (queues_behave_like_their_model)
     kv_fixture_init (&s_kv, &DTKV_LIMITS_DEFAULT);
     kv_fixture_init (&s_twin, &DTKV_LIMITS_DEFAULT);
     s_has_flow = _i >= SEEDS - FLOW_SEEDS;
+    s_has_names = _i >= SEEDS;
     s_model = (queue_model_t){.now_ms = TICK_MS, .keeps_leases = s_has_flow || _i / 2 % 2};
     s_tell_level (s_kv.store);
     s_tell_level (s_twin.store);
@@ -777,7 +812,7 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_queue_model");
     TCase *tcase = tcase_create ("model");
-    tcase_add_loop_test (tcase, queues_behave_like_their_model, 0, SEEDS);
+    tcase_add_loop_test (tcase, queues_behave_like_their_model, 0, SEEDS + NAMED_SEEDS);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -181,6 +181,28 @@ def test_a_take_is_repeated_only_while_it_holds_its_jobs(workspace):
     check_equal(ask(409, *take, once="once/me", sequence=1)["error"], "OUT_OF_SEQUENCE")
 
 
+def test_a_take_whose_node_dies_costs_no_attempt(workspace):
+    cluster = lib.Cluster(workspace, console=PORT).start()
+    cluster.ctl("topic", "add", "t")
+    leader = cluster.nodes[cluster.leader()]
+    dying = next(node for node in cluster.nodes.values() if node is not leader)
+    ask, take = Program(leader), {"do": "take", "wait_ms": 20000, "lease_ms": HOUR_MS}
+    ask(201, "PUT queues/t/q", {})
+    body = json.dumps(take)
+    with socket.create_connection(Http(dying).address.split(":")) as first:
+        head = "POST /v1/jobs/t/q?once=once/me&sequence=1 HTTP/1.1\r\nHost: localhost\r\n"
+        head += f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
+        first.sendall((head + body).encode())
+        until(lambda: ask(200, "GET queues/t/q")["queue"]["waiting_takes"] == 1, "the take waits")
+        dying.pause()
+        ask(201, "POST messages/t", {"value": "job"})
+        check_equal(ask(200, "GET queues/t/q")["queue"]["held"], 1)
+        dying.kill()
+    taken = ask(200, "POST jobs/t/q", take, once="once/me", sequence=1)
+    check_equal([(item["offset"], item["attempt"]) for item in taken["items"]], [(0, 1)])
+    ask(200, "POST jobs/t/q", {"do": "ack", "token": taken["token"], "offset": 0})
+
+
 def test_one_renewal_keeps_the_locks_and_keys_of_a_session(workspace):
     node = start(workspace, moved=True)
     for over_zmq in False, True:

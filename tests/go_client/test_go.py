@@ -43,7 +43,7 @@ func main() {
 
 def go(*arguments: str, cwd: Path | str = HERE, **env: str) -> lib.Ran:
     if not shutil.which("go"):
-        raise lib.Skipped("there is no go")
+        raise lib.Skipped("Go is not installed")
     return lib.run(["go", *arguments], cwd=cwd, env={**GO, **env})
 
 

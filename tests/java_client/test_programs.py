@@ -151,7 +151,7 @@ def test_a_team_runs_the_manual_over_tls(workspace: lib.Workspace) -> None:
 def test_totals_stay_exact(workspace: lib.Workspace) -> None:
     """Both programs are those of the manuals. The producer is in Go."""
     if not shutil.which("go"):
-        raise lib.Skipped("there is no go")
+        raise lib.Skipped("Go is not installed")
     producer = Path(workspace.path, "producer")
     build = ["go", "build", "-buildvcs=false", "-o", str(producer), "./examples/producer"]
     lib.run(build, cwd=Path(lib.ROOT, "dtkv/client/go"))
@@ -188,14 +188,12 @@ def test_totals_stay_exact(workspace: lib.Workspace) -> None:
     cluster.ctl("move-subtree", "shop", "--to", "new", timeout="60s")
     progress()
     check_equal(publishing.poll(), None, "the producer's exit code")
-    # A node that dies in the middle of a take strands its jobs until their lease ends.
-    taken = queue("next")
-    lib.until(lambda: queue("position") >= taken, "the jobs so far are finished", wait_s=60)
     publishing.kill()
     for worker in workers:
         worker.terminate()
         check_equal(worker.wait(lib.WAIT_S), 128 + signal.SIGTERM, "exit code")
     check_equal(queue("held"), 0, "jobs that the workers have left held")
+    check_equal(queue("failures"), 0, "attempts that the faults have cost")
     published = len(cluster.ctl("read", "shop.orders").lines)
     start(jvm.totals_command(urls))
     lib.until(lambda: count() >= published, "all orders are counted", wait_s=60)

@@ -8,7 +8,9 @@
 
 #include "base/dt_env_posix.h"
 #include "base/dt_memory.h"
+#include "base/dt_pause_posix.h"
 #include "tests/run_suite.h"
+#include "transport/http/http_fibers.h"
 #include "transport/http/http_share.h"
 #include "transport/http/http_threads.h"
 
@@ -195,6 +197,42 @@ START_TEST (stuck_groups_leave_threads_to_other_groups_principals_and_kinds)
 }
 END_TEST
 
+static void s_pause_and_block (void *argument)
+{
+    ck_assert_ptr_nonnull (dt_pausable);
+    dt_pause_ms (1);
+    ck_assert (http_fibers_block (s_block, argument));
+}
+
+START_TEST (short_jobs_take_no_threads_and_never_block_the_loop)
+{
+    enum { WIDTH = HTTP_THREADS_MAX + 8 };
+    static const http_kind_t brief = {WIDTH, true}, writing = {64, true};
+    static http_job_t jobs[WIDTH + 3];
+    http_threads_t *threads = http_threads_new (s_loop);
+    sem_init (&s_quorum, 0, 0);
+    s_done = 0;
+    for (int i = 0; i <= WIDTH; i++) {
+        jobs[i] = (http_job_t){&brief, s_teams[0], s_pause_and_block, s_count, .is_short = true};
+        http_threads_add (threads, &jobs[i]);
+        ck_assert_int_eq (jobs[i].queue != NULL, i == WIDTH);
+    }
+    for (int i = 0; i < 3; i++) {
+        tcp_loop_turn (http_loop_events (s_loop), 10);
+    }
+    ck_assert (s_add (threads, &jobs[WIDTH + 1], &writing, 0, 0));
+    ck_assert (s_add (threads, &jobs[WIDTH + 2], &writing, 0, 0));
+    ck_assert_int_eq (s_done, 0);
+    for (int i = 0; i < WIDTH + 3; i++) {
+        sem_post (&s_quorum);
+    }
+    while (s_done < WIDTH + 3) {
+        tcp_loop_turn (http_loop_events (s_loop), 1000);
+    }
+    http_threads_destroy (&threads);
+}
+END_TEST
+
 START_TEST (long_computations_of_one_principal_leave_half_of_the_processors)
 {
     static const http_kind_t parsing = {8, true};
@@ -282,6 +320,7 @@ int main (void)
     tcase_add_test (tcase, a_principal_with_few_answers_is_served_by_an_overdrawn_pool);
     tcase_add_test (tcase, similar_claims_take_one_place_in_the_line_and_keep_their_order);
     tcase_add_test (tcase, stuck_groups_leave_threads_to_other_groups_principals_and_kinds);
+    tcase_add_test (tcase, short_jobs_take_no_threads_and_never_block_the_loop);
     tcase_add_test (tcase, long_computations_of_one_principal_leave_half_of_the_processors);
     tcase_add_test (tcase, a_share_stretches_by_a_sixteenth_and_only_an_empty_pool_takes_anything);
     tcase_add_test (tcase,

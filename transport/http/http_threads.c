@@ -7,6 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "transport/http/http_fibers.h"
 
 enum {
     SHARED_THREADS = HTTP_THREADS_MAX / 8 * 7, // The rest is for principals with nothing in a lane.
@@ -33,7 +34,9 @@ typedef struct s_worker {
 struct http_threads {
     http_loop_t *loop;
     TAILQ_HEAD (, http_queue) queues; // The one that was served last is at the end.
-    LIST_HEAD (, s_worker) busy, idle;
+    TAILQ_HEAD (, http_job) running;
+    LIST_HEAD (, s_worker) idle;
+    http_fibers_t *fibers;
     tcp_timer_t retry;
     unsigned computing_max; // See http_job_t.computes.
 };
@@ -43,31 +46,39 @@ typedef struct {
     unsigned own, lane, kind, group, all;
 } s_load_t;
 
+// Whether it counts towards HTTP_THREADS_MAX.
+static bool s_is_counted (const http_job_t *job)
+{
+    return job->kind->has_group && !job->is_short;
+}
+
 static s_load_t s_load (const http_threads_t *self, const http_job_t *job)
 {
     s_load_t load = {0};
-    for (const s_worker_t *at = LIST_FIRST (&self->busy); at; at = LIST_NEXT (at, link)) {
-        const http_job_t *other = at->job;
+    for (const http_job_t *other = TAILQ_FIRST (&self->running); other;
+         other = TAILQ_NEXT (other, link)) {
         const bool is_lane = other->kind == job->kind && other->group == job->group;
         load.own += is_lane && other->principal == job->principal;
         load.lane += is_lane;
         load.kind += other->kind == job->kind;
-        load.group += other->kind->has_group && other->group == job->group;
-        load.all += other->kind->has_group;
+        load.group += s_is_counted (other) && other->group == job->group;
+        load.all += s_is_counted (other);
     }
     return load;
 }
 
-static bool s_may_start (const http_kind_t *kind, const s_load_t *load)
+static bool s_may_start (const http_job_t *job, const s_load_t *load)
 {
+    const http_kind_t *kind = job->kind;
     if (load->own == 0) {
-        return load->lane < 2 * kind->width && (!kind->has_group || load->all < HTTP_THREADS_MAX);
+        return load->lane < 2 * kind->width &&
+               (!s_is_counted (job) || load->all < HTTP_THREADS_MAX);
     }
     // A group gets three quarters of what the other groups leave.
     const bool is_spare =
         load->all < SHARED_THREADS && load->group < 3 * (SHARED_THREADS - load->all);
     return load->lane < kind->width && load->kind < 2 * kind->width &&
-           (!kind->has_group || is_spare);
+           (!s_is_counted (job) || is_spare);
 }
 
 // The job to start next, or NULL.
@@ -79,7 +90,7 @@ static http_job_t *s_choose (const http_threads_t *self)
          at = TAILQ_NEXT (at, link)) {
         http_job_t *job = TAILQ_FIRST (&at->jobs);
         const s_load_t load = s_load (self, job);
-        if (load.own < fewest && s_may_start (job->kind, &load) &&
+        if (load.own < fewest && s_may_start (job, &load) &&
             (!job->computes || load.own < self->computing_max)) {
             best = job;
             best->is_first = load.own == 0;
@@ -102,17 +113,31 @@ static void s_retire (void *argument)
 
 static void s_start_jobs (void *argument);
 
+static void s_run (void *argument)
+{
+    const http_job_t *job = argument;
+    job->run (job->argument);
+}
+
+static void s_end (void *argument, size_t result_bytes)
+{
+    http_job_t *job = argument;
+    http_threads_t *self = job->pool;
+    TAILQ_REMOVE (&self->running, job, link);
+    job->result_bytes = result_bytes;
+    job->on_done (job->argument);
+    s_start_jobs (self);
+}
+
 static void s_on_done (void *argument)
 {
     s_worker_t *worker = argument;
     http_threads_t *self = worker->pool;
-    const http_job_t *job = worker->job;
+    http_job_t *job = worker->job;
     worker->job = NULL;
-    LIST_REMOVE (worker, link);
     LIST_INSERT_HEAD (&self->idle, worker, link);
     tcp_timer_start (http_loop_events (self->loop), &worker->idle, IDLE_MS, s_retire, worker);
-    job->on_done (job->argument);
-    s_start_jobs (self);
+    s_end (job, 0);
 }
 
 static void *s_work (void *argument)
@@ -124,7 +149,7 @@ static void *s_work (void *argument)
         if (!worker->job) {
             return NULL;
         }
-        worker->job->run (worker->job->argument);
+        s_run (worker->job);
         http_loop_post (worker->pool->loop, &worker->done, s_on_done, worker);
     }
 }
@@ -143,7 +168,7 @@ static s_worker_t *s_hire (http_threads_t *self)
     sem_init (&worker->go, 0, 0);
     pthread_attr_t attributes;
     pthread_attr_init (&attributes);
-    pthread_attr_setstacksize (&attributes, HTTP_THREAD_STACK_BYTES);
+    pthread_attr_setstacksize (&attributes, HTTP_HANDLER_STACK_BYTES);
     const int rc = pthread_create (&worker->thread, &attributes, s_work, worker);
     pthread_attr_destroy (&attributes);
     if (rc != 0) {
@@ -158,8 +183,9 @@ static void s_start_jobs (void *argument)
 {
     http_threads_t *self = argument;
     for (http_job_t *job; (job = s_choose (self));) {
-        s_worker_t *worker = s_hire (self);
-        if (!worker) {
+        job->is_short = job->is_short && http_fibers_start (self->fibers, s_run, s_end, job);
+        s_worker_t *worker = job->is_short ? NULL : s_hire (self);
+        if (!job->is_short && !worker) {
             tcp_timer_start (http_loop_events (self->loop), &self->retry, RETRY_MS, s_start_jobs,
                              self);
             return;
@@ -167,9 +193,11 @@ static void s_start_jobs (void *argument)
         TAILQ_REMOVE (&self->queues, job->queue, link);
         TAILQ_INSERT_TAIL (&self->queues, job->queue, link);
         http_threads_cancel (self, job);
-        worker->job = job;
-        LIST_INSERT_HEAD (&self->busy, worker, link);
-        sem_post (&worker->go);
+        TAILQ_INSERT_TAIL (&self->running, job, link);
+        if (worker) {
+            worker->job = job;
+            sem_post (&worker->go);
+        }
     }
 }
 
@@ -177,7 +205,9 @@ http_threads_t *http_threads_new (http_loop_t *loop)
 {
     http_threads_t *self = dt_zalloc (1, sizeof *self);
     self->loop = loop;
+    self->fibers = http_fibers_new (loop);
     TAILQ_INIT (&self->queues);
+    TAILQ_INIT (&self->running);
     cpu_set_t set;
     const int processors =
         sched_getaffinity (0, sizeof set, &set) == 0 ? CPU_COUNT (&set) : CPU_SETSIZE;
@@ -190,13 +220,14 @@ void http_threads_destroy (http_threads_t **self_p)
     http_threads_t *self = *self_p;
     *self_p = NULL;
     if (self) {
-        dt_assert (LIST_EMPTY (&self->busy));
+        dt_assert (TAILQ_EMPTY (&self->running));
         dt_assert (TAILQ_EMPTY (&self->queues));
         for (s_worker_t *next = LIST_FIRST (&self->idle), *worker; (worker = next);) {
             next = LIST_NEXT (worker, link);
             s_retire (worker);
         }
         tcp_timer_stop (&self->retry);
+        http_fibers_destroy (&self->fibers);
         free (self);
     }
 }
@@ -218,6 +249,7 @@ void http_threads_add (http_threads_t *self, http_job_t *job)
         TAILQ_INSERT_TAIL (&self->queues, queue, link);
     }
     TAILQ_INSERT_TAIL (&queue->jobs, job, link);
+    job->pool = self;
     job->queue = queue;
     if (is_new) { // Otherwise the job before it could not start either.
         s_start_jobs (self);

@@ -2,7 +2,8 @@
 //
 // A lane is one kind of job for one group. A full lane keeps no other lane waiting, so a group without a
 // quorum blocks only its own requests. Within a lane, the next job is that of the principal that runs the
-// fewest. Threads start when they are needed, and end after two idle seconds.
+// fewest. Threads start when they are needed, and end after two idle seconds. A short job gets a fiber
+// instead (http_fibers.h).
 //
 // All functions but http_threads_destroy run on the loop's thread.
 
@@ -13,10 +14,7 @@
 
 #include "transport/http/http_loop.h"
 
-enum {
-    HTTP_THREADS_MAX = 128, // For groups. Each other kind may add twice its width.
-    HTTP_THREAD_STACK_BYTES = 512 * 1024,
-};
+enum { HTTP_THREADS_MAX = 128 }; // For groups. Each other kind may add twice its width.
 
 typedef struct http_threads http_threads_t;
 
@@ -34,10 +32,13 @@ typedef struct http_job {
     tcp_loop_function_t on_done; // Afterwards, on the loop's thread.
     void *argument;
     uint32_t group;
-    bool computes;            // In a lane, a principal runs one such job for every two processors.
-    bool is_first;            // When it began, its principal had no other job running in the lane.
-    struct http_queue *queue; // NULL unless it waits for a thread.
-    TAILQ_ENTRY (http_job) link;
+    bool computes;       // In a lane, a principal runs one such job for every two processors.
+    bool is_short;       // It may run on a fiber.
+    bool is_first;       // When it began, its principal had no other job running in the lane.
+    size_t result_bytes; // What it has waited for on a fiber.
+    http_threads_t *pool;
+    struct http_queue *queue;    // NULL unless it waits for a thread.
+    TAILQ_ENTRY (http_job) link; // In that queue, and then among the running jobs.
 } http_job_t;
 
 // The loop is borrowed.

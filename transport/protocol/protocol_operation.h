@@ -329,13 +329,14 @@ typedef enum {
     X (QUEUE_REMOVE,      143, queue_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
        PORT, "[ path, queue-id ? ]", .labels = "path,queue") \
     X (TAKE,              144, take,              WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, SMALL,   \
-       JOB, "[ path, count, wait-ms ?, lease-ms ?, queue-id ? ]; count 1 to 1000, lease-ms 0 or from 100 ms to 7 days") \
+       JOB, "[ path, count, wait-ms ?, lease-ms ?, queue-id ?, read-from ?, name ? ]; count 1 to 1000, lease-ms 0 or from " \
+       "100 ms to 7 days") \
     X (TAKE_READ,         145, take_read,         READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        WAIT, "[ path, token, offset ?, wait-ms ? ]; wait-ms at most 60000", .is_upkeep = true, .is_renewal = true) \
     X (TAKE_EXTEND,       146, take_extend,       WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, NONE,    \
        PORT, "[ path, token, lease-ms ? ]; lease-ms 0 or from 100 ms to 7 days", .is_upkeep = true, .is_renewal = true) \
     X (TAKE_END,          147, take_end,          WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, NONE,    \
-       PORT, "[ path, token ]", .is_upkeep = true) \
+       PORT, "[ path, token, repeats ? ]; repeats 0", .is_upkeep = true) \
     X (SETTLE,            148, settle,            WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, NONE,    \
        JOB, "[ path, token, action, offset, count ?, delay-ms ?, reason ? ]; action 0 to 3, count at most 1000, delay-ms at " \
        "most 7 days and only with action 1 or 3, reason at most 256 bytes and only with action 1 or 2", .is_upkeep = true) \

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/dt_moment_posix.h"
+#include "base/dt_pause_posix.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_msgpack.h"
@@ -27,7 +28,7 @@ static int dtctl_ping (dtctl_t *self)
     dtctl_catch_signals ();
     for (uint64_t i = 0; i < count && rc == 0; i++) {
         if (i > 0) {
-            service_sleep (1000);
+            dt_pause_ms (1000);
         }
         if (dtctl_interrupted ()) {
             return DTCTL_EXIT_SIGNAL;

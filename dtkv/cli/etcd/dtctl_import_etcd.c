@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/dt_pause_posix.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/etcd/etcd_mirror.h"
@@ -128,7 +129,7 @@ static int s_fail (s_import_t *self, int code)
     if (mirror->receipt.revision != 0) { // It must not be compacted while the source is away.
         mirror_check_destination (mirror);
     }
-    service_sleep (S_AGAIN_MS);
+    dt_pause_ms (S_AGAIN_MS);
     return 0;
 }
 

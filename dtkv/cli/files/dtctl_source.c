@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/dt_pause_posix.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/service/service_retry.h"
@@ -12,7 +13,7 @@ static bool s_pause (void *context, uint32_t duration_ms)
 {
     (void) context;
     if (duration_ms > 0) {
-        service_sleep (duration_ms);
+        dt_pause_ms (duration_ms);
     }
     return !dtctl_interrupted ();
 }

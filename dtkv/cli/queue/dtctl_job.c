@@ -15,6 +15,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "base/dt_pause_posix.h"
 #include "dtkv/cli/data/dtctl_txn.h"
 #include "dtkv/cli/queue/dtctl_job_errors.h"
 #include "dtkv/cli/queue/dtctl_message.h"
@@ -330,7 +331,7 @@ static int s_send (const s_job_t *self, dt_result_t **result_p)
 // Send until a node answers. Repeating is safe, because a job can be settled only once.
 static int s_insist (s_job_t *self, dt_result_t **result_p, bool *is_uncertain)
 {
-    for (uint64_t remind_ms = 0;; service_sleep (S_RETRY_MS)) {
+    for (uint64_t remind_ms = 0;; dt_pause_ms (S_RETRY_MS)) {
         dt_result_free (result_p);
         const int code = s_send (self, result_p);
         const int rc = dtctl_exit_of (code, *result_p ? (*result_p)->outcome : DT_OUTCOME_NOT_DONE);

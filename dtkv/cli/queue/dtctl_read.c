@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/dt_pause_posix.h"
 #include "base/dt_streams_posix.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_message.h"
@@ -75,7 +76,7 @@ static int s_fail (s_read_t *self, const char *action, int code, const dt_result
                         (int) why.bytes, (const char *) why.data);
         self->reported_ms = dtctl_now_ms ();
     }
-    service_sleep (S_RETRY_MS);
+    dt_pause_ms (S_RETRY_MS);
     return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
 }
 

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/wait.h>
 
+#include "base/dt_pause_posix.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_job.h"
 #include "dtkv/cli/queue/dtctl_message.h"
@@ -179,7 +180,7 @@ static bool s_wait (s_work_t *self, size_t threads)
 {
     uint64_t signalled_ms = 0;
     while (atomic_load (&self->ended_threads) < threads) {
-        service_sleep (S_POLL_MS);
+        dt_pause_ms (S_POLL_MS);
         while (waitpid (-1, NULL, WNOHANG) > 0) {
             // The first process of a container inherits the daemons that commands leave behind.
         }

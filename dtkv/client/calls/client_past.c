@@ -2,8 +2,7 @@
 
 #include "dtkv/client/calls/client_past.h"
 
-#include <time.h>
-
+#include "base/dt_pause_posix.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_versions_parts.h"
 #include "dtkv/client/dt_client_past.h"
@@ -12,7 +11,7 @@
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_cursor.h"
 
-enum { REPLAY_PATIENCE_MS = 60000, REPLAY_PAUSE_NS = 20000000 };
+enum { REPLAY_PATIENCE_MS = 60000, REPLAY_PAUSE_MS = 20 };
 
 void client_past_set_patience (dt_client_t *self, uint32_t patience_ms,
                                void (*notice) (void))
@@ -37,7 +36,7 @@ bool client_past_waits (dt_client_t *self, const dt_call_options_t *options, int
     if (client_now_ms () - *began_ms >= patience_ms) {
         return false;
     }
-    (void) nanosleep (&(struct timespec){.tv_nsec = REPLAY_PAUSE_NS}, NULL);
+    dt_pause_ms (REPLAY_PAUSE_MS);
     dt_result_free (result_p);
     return true;
 }

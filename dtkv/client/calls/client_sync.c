@@ -69,6 +69,9 @@ void client_waiter_done (void *user, const dt_result_t *result)
     if (self->result_p) {
         *self->result_p = client_result_copy (result);
     }
+    if (self->fiber && self->has_paused) {
+        self->fiber->resume (self->fiber, result->body.bytes);
+    }
     client_word_set (&self->done);
 }
 
@@ -79,13 +82,19 @@ int client_waiter_init (client_waiter_t *self, dt_client_t *client, dt_result_t 
     }
     atomic_init (&self->done, 0);
     self->result_p = result_p;
-    return client_may_wait (client);
+    self->has_paused = false;
+    self->fiber = client_on_fiber (client);
+    return self->fiber ? 0 : client_may_wait (client);
 }
 
 int client_waiter_wait (client_waiter_t *self, int submitted)
 {
     if (submitted) {
         return submitted;
+    }
+    if (self->fiber && atomic_load (&self->done) == 0) {
+        self->has_paused = true;
+        self->fiber->pause (self->fiber, -1);
     }
     client_word_wait (&self->done);
     return self->code;

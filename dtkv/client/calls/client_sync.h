@@ -5,6 +5,7 @@
 
 #include <stdatomic.h>
 
+#include "base/dt_pause_posix.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/client/request/client_direct.h"
 
@@ -12,6 +13,8 @@
 typedef struct {
     _Atomic (uint32_t) done;
     int code;
+    dt_pausable_t *fiber;   // That waits in the place of the thread, or NULL.
+    bool has_paused;        // It has paused for this reply.
     dt_result_t **result_p; // NULL: only the code is asked for
 } client_waiter_t;
 

@@ -1,8 +1,8 @@
 // Writes that change a directory's `%types`: read its parts, and commit only if all are unchanged.
 
-#include <poll.h>
 #include <sodium.h>
 
+#include "base/dt_pause_posix.h"
 #include "base/dt_text.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_typed.h"
@@ -184,7 +184,7 @@ static int s_commit (dt_client_t *client, const s_change_t *change, const dt_cal
             return client_return_result (code, &attempt.result, result_p);
         }
         dt_result_free (&attempt.result);
-        (void) poll (NULL, 0, (int) randombytes_uniform (PAUSE_MS_MAX));
+        dt_pause_ms (randombytes_uniform (PAUSE_MS_MAX));
     } while (client_now_ms () < deadline_ms);
     return client_return_failure (DT_BUSY, NULL, result_p);
 }

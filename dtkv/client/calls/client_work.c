@@ -9,7 +9,7 @@
 #include "dtkv/client/wire/client_work_body.h"
 #include "transport/protocol/protocol_queue.h"
 
-enum { NUMBERS_MAX = 5 };
+enum { NUMBERS_MAX = 6 };
 
 static int s_send (dt_client_t *self, dt_operation_t operation, const dt_queue_name_t *queue,
                    dt_bytes_t elements, uint32_t count, const dt_call_options_t *options,
@@ -351,10 +351,20 @@ int dt_client_take_async (dt_client_t *self, const dt_queue_name_t *queue, const
 }
 
 int client_take_and_read (dt_client_t *self, const dt_queue_name_t *queue, const dt_take_t *take,
-                          const dt_call_options_t *options, dt_callback_t *callback, void *user)
+                          uint64_t name, const dt_call_options_t *options, dt_callback_t *callback,
+                          void *user)
 {
-    const uint64_t numbers[] = {take->count, take->wait_ms, take->lease_ms, take->queue_id, 0};
-    return s_send_numbers (self, DT_OPERATION_TAKE, queue, numbers, 5, options, callback, user);
+    const uint64_t numbers[] = {take->count, take->wait_ms, take->lease_ms, take->queue_id,
+                                0,           name};
+    return s_send_numbers (self, DT_OPERATION_TAKE, queue, numbers, name ? 6 : 5, options, callback,
+                           user);
+}
+
+int client_take_give_up (dt_client_t *self, const dt_queue_name_t *queue, uint64_t token,
+                         const dt_call_options_t *options, dt_callback_t *callback, void *user)
+{
+    const uint64_t numbers[] = {token, 0};
+    return s_send_numbers (self, DT_OPERATION_TAKE_END, queue, numbers, 2, options, callback, user);
 }
 
 int dt_client_take (dt_client_t *self, const dt_queue_name_t *queue, const dt_take_t *take,

@@ -52,7 +52,7 @@ static int s_ask_for_jobs (dt_worker_t *self, uint32_t wait_ms, client_waiter_t 
     client_waiter_t taking = {.result_p = reply_p};
     client_direct_t direct = {client_waiter_done, &taking, acking, true};
     const int64_t asked_ms = client_now_ms ();
-    const int code = client_take_and_read (self->client, &self->queue, &take, &self->options,
+    const int code = client_take_and_read (self->client, &self->queue, &take, 0, &self->options,
                                            client_direct_done, &direct);
     // Each decision takes effect a step later. After a pause of the process, the reply comes first.
     bool gives_up = false, is_late = false;

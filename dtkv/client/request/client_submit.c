@@ -52,6 +52,14 @@ int client_may_wait (dt_client_t *self)
                : 0;
 }
 
+dt_pausable_t *client_on_fiber (const dt_client_t *self)
+{
+    return self->loop->config.polled &&
+                   atomic_load_explicit (&self->loop->thread, memory_order_relaxed) == pthread_self ()
+               ? dt_pausable
+               : NULL;
+}
+
 bool client_enter (dt_client_t *self)
 {
     bool entered = !client_in_batch (self);
@@ -277,6 +285,13 @@ static int s_wait_room (const client_request_t *self, size_t bytes, const client
     pthread_t owner = atomic_load_explicit (&client->batch_owner, memory_order_relaxed);
     struct timespec until = {deadline_ms / 1000, deadline_ms % 1000 * 1000000};
     while (!client->closing && !s_has_room (client, bytes, session, self->is_renewal)) {
+        if (client_on_fiber (client) && client_now_ms () < deadline_ms) {
+            client_poke (client);
+            pthread_mutex_unlock (&client->lock);
+            dt_pause_ms (1);
+            pthread_mutex_lock (&client->lock);
+            continue;
+        }
         if (client->options.nonblocking && (!client->others_may_wait || client_may_wait (client))) {
             // The I/O thread may sit on slots; the next call finds them.
             client_poke (client);

@@ -3,6 +3,7 @@
 #ifndef CLIENT_SUBMIT_H
 #define CLIENT_SUBMIT_H
 
+#include "base/dt_pause_posix.h"
 #include "dtkv/client/request/client_internal.h"
 
 // What a request is, beside its body.
@@ -63,6 +64,8 @@ bool client_on_io_thread (const dt_client_t *self);
 bool client_in_batch (dt_client_t *self);
 // Neither of both, nor the thread that runs a polled client, else DT_INVALID; DT_CLOSED: it is a parent process's.
 int client_may_wait (dt_client_t *self);
+// The running fiber, if its thread runs this polled client; otherwise NULL. It may wait for replies.
+dt_pausable_t *client_on_fiber (const dt_client_t *self);
 
 // Take the client's lock, unless this thread has it by a batch; client_exit gets what this returns.
 bool client_enter (dt_client_t *self);

@@ -31,6 +31,7 @@ typedef struct {
 typedef struct {
     http_loop_t *loop;
     http_threads_t *threads;
+    int64_t fiber_credit;                    // So many more short jobs may get a fiber.
     http_line_t work;                        // For console_call_charge.
     LIST_HEAD (, console_laggards) laggards; // For console_stream.
     http_backlog_t new_polls;                // They begin without a thread,
@@ -61,6 +62,7 @@ typedef struct {
     http_claim_t claim;           // Of console_call_charge.
     uint64_t charged;             // Without the turn.
     _Atomic (const char *) ended; // Why the caller may not wait any longer, or NULL. It is static.
+    bool is_short;                // Its jobs may run on fibers.
     bool is_on_loop;              // The handler must not block; see console_run_again.
     bool is_admitted;             // Its connection counts for its principal.
     bool is_waiting;              // It counts among the waits.

@@ -11,6 +11,7 @@
 #include "dtkv/client/dt_client_poll.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/core/ops/dtkv_own.h"
+#include "transport/http/http_fibers.h"
 #include "transport/http/http_share.h"
 
 enum {
@@ -423,6 +424,22 @@ static int s_open (console_clients_t *self, const s_name_t *name,
     return is_adopted ? DT_SUCCESS : DT_BUSY;
 }
 
+typedef struct {
+    console_clients_t *clients;
+    const s_name_t *name;
+    const console_credential_t *credential;
+    s_place_t **place_p;
+    int code, *reason;
+    char *error;
+} s_opening_t;
+
+static void s_run_opening (void *argument)
+{
+    s_opening_t *self = argument;
+    self->code = s_open (self->clients, self->name, self->credential, self->place_p, self->reason,
+                         self->error);
+}
+
 static int s_take (console_clients_t *self, s_name_t *name, s_place_t **place_p, int *reason,
                    char error[CONSOLE_ERROR_BYTES])
 {
@@ -432,7 +449,9 @@ static int s_take (console_clients_t *self, s_name_t *name, s_place_t **place_p,
         console_credential_t credential;
         code = s_identify (self, name, place_p, &credential, error) ? DT_SUCCESS : DT_DENIED;
         if (code == DT_SUCCESS && !*place_p) {
-            code = s_open (self, name, &credential, place_p, reason, error);
+            s_opening_t opening = {self, name, &credential, place_p, DT_BUSY, reason, error};
+            (void) http_fibers_block (s_run_opening, &opening);
+            code = opening.code;
             // Another request with the same key may have got the principal's last connection.
             *place_p = code != DT_SUCCESS && code != DT_DENIED ? s_borrow (self, name) : *place_p;
             code = *place_p ? DT_SUCCESS : code;

@@ -39,7 +39,7 @@ bool console_clients_find (console_clients_t *self, const char *authorization, u
                            client_account_t **account, dt_client_t **client,
                            char error[CONSOLE_ERROR_BYTES]);
 
-// Borrow the sender's client until it is given back. Not on the loop. `endpoint` is that of the node that
+// Borrow the sender's client until it is given back. Not on the loop's own stack. `endpoint` is that of the node that
 // is to answer; NULL: any. Returns a code, with a text in `error` and a DT_REASON_* in *reason. DT_DENIED: a
 // key is needed, or this one is not known. DT_BUSY: the principal uses too many different ones. Others are
 // those of dt_client_open.

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "base/dt_pause_posix.h"
 #include "dtkv/console/api/console_figures_json.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_samples.h"
@@ -68,7 +69,7 @@ static bool s_ask_nodes (console_call_t *call, const cluster_catalog_t *catalog,
                 waits = waits || (answers[i].code == DT_SUCCESS && !answers[i].figures);
             }
         }
-        service_sleep (waits ? PAUSE_MS : 0);
+        dt_pause_ms (waits ? PAUSE_MS : 0);
     }
     bool is_allowed = true;
     for (size_t i = 0; i < catalog->nodes_count; i++) {

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/dt_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_past.h"
@@ -42,9 +43,8 @@ static void s_lead_to_directory (console_call_t *self)
 static void s_show_value (console_call_t *self, const dt_node_t *node)
 {
     // Text of users: no browser may take it for a page, nor run what stands in it.
-    json_t *text = json_stringn (node->value.bytes ? node->value.data : "", node->value.bytes);
-    self->answer->type = text ? "text/plain; charset=utf-8" : "application/octet-stream";
-    json_decref (text);
+    const bool is_text = dt_utf8_is_valid (node->value.data, node->value.bytes);
+    self->answer->type = is_text ? "text/plain; charset=utf-8" : "application/octet-stream";
     self->answer->status = 200;
     dt_buffer_append (&self->answer->body, node->value.data, node->value.bytes);
 }

@@ -2,6 +2,7 @@
 
 #include <sodium.h>
 
+#include "base/dt_hash.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/txn/txn_json.h"
 #include "transport/protocol/protocol.h"
@@ -55,6 +56,16 @@ bool console_once_begin (console_call_t *call)
     s_digest (call, marker);
     call->once.stage = CONSOLE_ONCE_OPEN;
     return true;
+}
+
+uint64_t console_once_name (const console_call_t *call)
+{
+    const txn_marker_t *marker = console_once_marker (call);
+    if (!marker) {
+        return 0;
+    }
+    const uint64_t seed = dt_hash64 (marker->digest, TXN_DIGEST_DIGITS, marker->sequence);
+    return dt_hash64 (marker->path.data, marker->path.bytes, seed) >> 1 | 1;
 }
 
 // --- the marker ----------------------------------------------------------------------------------
@@ -226,8 +237,7 @@ static void s_add_results (console_call_t *call, txn_mark_kind_t kind)
 {
     const dt_bytes_t results = call->result->body;
     if (results.bytes <= PROTOCOL_KEPT_RESULTS_BYTES_MAX && s_lacks_results (call->result)) {
-        const txn_mark_t mark = {.kind = kind};
-        dt_txn_t *txn = txn_marker_replace (&call->once.marker, mark, mark, results);
+        dt_txn_t *txn = txn_marker_add_results (&call->once.marker, kind, results);
         (void) dt_client_transaction (call->client, txn, NULL, NULL);
         dt_txn_destroy (&txn);
     }
@@ -270,24 +280,6 @@ static void s_end_repetition (console_call_t *call)
     json_object_update_new (answer, json_loadb ((const char *) body->data, body->bytes, 0, NULL));
     console_answer_json (call, 200, answer);
     call->once.repeated_index = 0;
-}
-
-int console_once_note_token (console_call_t *call, uint64_t token)
-{
-    if (!console_once_marker (call)) {
-        return DT_SUCCESS;
-    }
-    const txn_marker_t *marker = &call->once.marker;
-    const txn_mark_t old = call->once.mark, mark = txn_mark_of_token (token);
-    const int code =
-        s_send (call, old.kind ? txn_marker_replace (marker, old, mark, (dt_bytes_t){0})
-                               : txn_marker_seal (marker, mark));
-    if (code != DT_SUCCESS) {
-        return s_may_pass (call, code) ? code : DT_SUCCESS;
-    }
-    bool holds = false;
-    (void) dt_result_txn (call->result, &holds, &(dt_iterator_t){0});
-    return holds == (old.kind != 0) ? DT_SUCCESS : DT_BUSY;
 }
 
 // --- the three ways ------------------------------------------------------------------------------

@@ -45,9 +45,8 @@ static inline void console_once_keep_results (console_call_t *call)
 // Returns the code to go on with.
 int console_once_recall (console_call_t *call, int code, txn_mark_kind_t written);
 
-// Note the token of a take in the marker. Returns DT_SUCCESS also if the marker is unusable, and DT_BUSY if
-// another request has changed it since console_once_look.
-int console_once_note_token (console_call_t *call, uint64_t token);
+// A number that all copies of the request share, for the name of a take. 0 unless it is numbered.
+uint64_t console_once_name (const console_call_t *call);
 
 // False, after answering: the request must not run.
 bool console_once_claim (console_call_t *call);

@@ -5,9 +5,11 @@
 
 #include "base/dt_heap_posix.h"
 #include "base/dt_memory.h"
+#include "base/dt_pause_posix.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/console/api/console_body.h"
 #include "dtkv/console/api/console_file.h"
+#include "dtkv/console/api/console_masks.h"
 #include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_watch.h"
@@ -20,6 +22,7 @@ enum {
     INVITED_BYTES = 1024 * 1024, // A value up to this size is invited without asking its group.
     TRIM_BYTES = 16 * 1024 * 1024,
     PARSING_BYTES = 64 * 1024, // A longer body takes milliseconds to parse.
+    HEAVY_PENALTY = 100, // After a fiber has had replies of that size, so many jobs get threads.
 };
 
 // The kinds of requests, each with threads of its own.
@@ -32,6 +35,10 @@ static const http_kind_t s_polling = {8, true}; // Long polls, as they begin.
 static const http_kind_t s_writing = {64, true};
 static const http_kind_t s_queueing = {24, true};  // For a lock, which takes three requests.
 static const http_kind_t s_finishing = {32, true}; // Acknowledgements, renewals and releases.
+
+// In place of s_large and s_writing, for requests that get a fiber.
+static const http_kind_t s_short_reading = {32, true};
+static const http_kind_t s_short_writing = {128, true};
 
 typedef struct {
     console_call_t call;
@@ -107,6 +114,7 @@ typedef struct {
     console_call_t *call;
     uint64_t kept, wanted;
     bool is_granted;
+    dt_pausable_t *fiber; // Or NULL.
     sem_t done;
 } s_charge_t;
 
@@ -114,6 +122,9 @@ static void s_on_charged (void *argument, bool is_granted)
 {
     s_charge_t *charge = argument;
     charge->is_granted = is_granted;
+    if (charge->fiber) {
+        charge->fiber->resume (charge->fiber, 0);
+    }
     sem_post (&charge->done);
 }
 
@@ -135,6 +146,7 @@ static void s_charge (void *argument)
 static bool s_hold (console_call_t *call, uint64_t more, bool has_turn)
 {
     s_charge_t charge = {.call = call,
+                         .fiber = dt_pausable,
                          .kept = call->run.charged,
                          .wanted = call->run.charged + more + (has_turn ? TURN_BYTES : 0)};
     if (charge.wanted > call->run.claim.held + THREAD_BYTES) {
@@ -142,6 +154,9 @@ static bool s_hold (console_call_t *call, uint64_t more, bool has_turn)
         charge.wanted += more > 0 && more < THREAD_BYTES ? STEP_BYTES : 0;
         sem_init (&charge.done, 0, 0);
         http_loop_post (call->port->loop, &task, s_charge, &charge);
+        if (charge.fiber) {
+            charge.fiber->pause (charge.fiber, -1);
+        }
         while (sem_wait (&charge.done) != 0) {
         }
         sem_destroy (&charge.done);
@@ -215,9 +230,25 @@ static void s_work (void *argument)
     }
 }
 
+// Nobody knows beforehand how large a reply is, and large ones would hold up the loop. So each short job that
+// ends allows one more fiber, and one that was heavy sends the next ones to threads.
+static bool s_gets_fiber (const console_call_t *call)
+{
+    return call->run.is_short && call->port->fiber_credit >= 0;
+}
+
+static void s_settle_credit (const console_call_t *call)
+{
+    int64_t *credit = &call->port->fiber_credit;
+    const http_job_t *job = &call->run.job;
+    *credit = job->result_bytes > PARSING_BYTES ? -HEAVY_PENALTY
+                                                : *credit + job->is_short + call->run.is_short;
+}
+
 static void s_on_done (void *argument)
 {
     console_call_t *call = argument;
+    s_settle_credit (call);
     tcp_timer_stop (&call->run.timer);
     http_line_keep (&call->port->work, &call->run.claim, 0);
     call->run.charged = 0;
@@ -230,13 +261,18 @@ void console_run_job (console_call_t *call, const http_kind_t *kind, console_han
     console_run_t *run = &call->run;
     run->step = step;
     run->next = NULL;
+    if (s_gets_fiber (call)) {
+        kind = kind == &s_writing ? &s_short_writing : kind == &s_large ? &s_short_reading : kind;
+    }
     run->job = (http_job_t){.kind = kind,
                             .group = kind->has_group ? run->job.group : 0,
                             .principal = call->request->owner.account,
                             .run = s_work,
                             .on_done = s_on_done,
                             .argument = call,
-                            .computes = kind == &s_parsing && call->request->owner.account};
+                            .computes = kind == &s_parsing && call->request->owner.account,
+                            .is_short = s_gets_fiber (call)};
+    call->port->fiber_credit -= run->job.is_short;
     http_threads_add (call->port->threads, &run->job);
 }
 
@@ -317,13 +353,29 @@ static const http_kind_t *s_kind_of_transaction (console_call_t *call, json_t *b
     return &s_writing;
 }
 
+// Moves may have to ask other nodes about marks, and reads take memory.
+static bool s_only_writes (const json_t *operations)
+{
+    bool does = true;
+    for (size_t i = 0; does && i < json_array_size (operations); i++) {
+        const json_t *each = json_array_get (operations, i);
+        does = !json_object_get (each, "previous") &&
+               (s_finishes (each) ||
+                s_is_among (each, CONSOLE_NAMES ("put", "increment", "publish", "delete")));
+    }
+    return does;
+}
+
 // The handler parses the body again, and refuses what is wrong with it.
 static const http_kind_t *s_kind_of_action (console_call_t *call)
 {
     const dt_buffer_t *text = &call->request->body;
     json_t *body = json_loadb ((const char *) text->data, text->bytes, JSON_ALLOW_NUL, NULL);
     const http_kind_t *kind = s_finishes (body) ? &s_finishing : &s_writing;
+    call->run.is_short = call->run.route->run != console_keys_post || kind == &s_finishing;
     if (call->run.route->run == console_transaction) {
+        call->run.is_short = s_only_writes (json_object_get (body, "then")) &&
+                             s_only_writes (json_object_get (body, "else"));
         kind = s_kind_of_transaction (call, body);
     } else if (json_number_value (json_object_get (body, "wait_ms")) > 0) {
         kind = call->run.route->run == console_hold ? &s_queueing : &console_waiting;
@@ -345,6 +397,20 @@ static const http_kind_t *s_kind_of_poll (console_call_t *call)
     return &s_polling;
 }
 
+// Whether the request is about one key, and its handler waits only for the caller's client.
+static bool s_is_about_one_key (console_call_t *call)
+{
+    console_handler_fn *handler = call->run.route->run;
+    const char *const *others =
+        CONSOLE_NAMES ("at", "stale", "max_age_ms", "type", "secret", "recursive");
+    while (*others && !console_call_has (call, *others)) {
+        others++;
+    }
+    return (handler == console_keys_get || handler == console_keys_put ||
+            handler == console_keys_delete) &&
+           !*others && !call->directory && !console_call_is_from_page (call);
+}
+
 // Also sets the group of the job, as far as the caller's client knows it.
 static const http_kind_t *s_kind (console_call_t *call)
 {
@@ -357,6 +423,8 @@ static const http_kind_t *s_kind (console_call_t *call)
         (route->run == console_messages_get && console_call_has (call, "wait_ms"))) {
         return s_kind_of_poll (call);
     }
+    call->run.is_short = bytes <= CONSOLE_SHORT_BODY_BYTES &&
+                         (s_is_about_one_key (call) || route->run == console_messages_post);
     if (strcmp (route->method, "GET") == 0) {
         const bool is_stale =
             console_call_has (call, "stale") || console_call_has (call, "max_age_ms");

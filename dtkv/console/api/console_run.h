@@ -4,7 +4,7 @@
 //                                                                           v               ^
 //                                                                    console_wait.h --------+
 //
-// Handlers run on the pool of threads, except that of most polls. Everything here runs on the loop.
+// Handlers run on the pool of threads, or on fibers if they are short. Most polls need neither. Everything here runs on the loop.
 
 #ifndef CONSOLE_RUN_H
 #define CONSOLE_RUN_H

@@ -3,15 +3,17 @@
 // The take has no session, so its jobs outlive this console. When the request ends, the token holds
 // exactly the jobs in the answer, and is not waiting.
 //
-// A numbered take writes its token to the marker before it answers. A repetition then gets the same jobs, so
-// the loss of an answer costs them no attempt.
+// The copies of a numbered take have the same name in the queue. So a repetition gets the same jobs, and
+// they lose no attempt with an answer or with a node.
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/calls/client_work.h"
+#include "dtkv/client/wire/client_work_body.h"
 #include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "dtkv/console/api/console_wait.h"
-#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_queue.h"
 #include "transport/protocol/protocol_topic.h"
 
@@ -24,11 +26,11 @@ typedef struct {
     console_call_t *call;
     const dt_queue_name_t *queue;
     dt_take_t take;
+    uint64_t name; // Or 0.
     int64_t deadline_ms;
     dt_taken_t taken; // The last take. Its token is 0 once it has been ended.
     bool is_reading;  // It waits in a read, and nothing has been sent to end that.
     bool is_answered;
-    bool is_repeated; // The take is another copy's, whose worker may have its jobs.
 } s_poll_t;
 
 typedef struct {
@@ -37,6 +39,14 @@ typedef struct {
 } s_jobs_t;
 
 static const dt_call_options_t s_without_session = {.no_session = true};
+
+// A leader of version 0.6.0 refuses names. Returns whether to ask again, without one.
+static bool s_drop_name (s_poll_t *self, int code)
+{
+    const bool drops = code == DT_CLIENT_REQ_ERROR && self->name != 0;
+    self->name = drops ? 0 : self->name;
+    return drops;
+}
 
 static int s_note_take (s_poll_t *self, int code, const dt_result_t *result)
 {
@@ -65,8 +75,8 @@ static void s_ignore (void *argument, const dt_result_t *result)
 
 static void s_end_in_background (const s_poll_t *self)
 {
-    (void) dt_client_take_end_async (self->call->client, self->queue, self->taken.token, NULL,
-                                     s_ignore, NULL);
+    (void) client_take_give_up (self->call->client, self->queue, self->taken.token, NULL, s_ignore,
+                                NULL);
 }
 
 static void s_note_end (s_poll_t *self, int code)
@@ -98,6 +108,19 @@ static void s_answer_none (s_poll_t *self, int code, const dt_result_t *result)
 }
 
 // --- handing jobs over, on a thread --------------------------------------------------------------
+
+static int s_take (s_poll_t *self)
+{
+    WAIT_FOR (self->call->client, console_reply (self->call), client_take_and_read, self->queue,
+              &self->take, self->name, &s_without_session);
+}
+
+static int s_give_up (const s_poll_t *self)
+{
+    const dt_call_options_t options = console_wait_options (self->call);
+    WAIT_FOR (self->call->client, NULL, client_take_give_up, self->queue, self->taken.token,
+              &options);
+}
 
 static int s_read (s_poll_t *self, uint64_t offset, s_jobs_t *jobs)
 {
@@ -149,7 +172,6 @@ static int s_deliver (s_poll_t *self)
     json_t *items = json_array ();
     int code = s_collect (self, items);
     code = code == DT_SUCCESS && console_wait_is_over (call) ? DT_STOPPING : code;
-    code = code || self->is_repeated ? code : console_once_note_token (call, self->taken.token);
     if (code == DT_BUSY || code == DT_STOPPING) {
         dt_result_free (&call->result);
     }
@@ -159,9 +181,6 @@ static int s_deliver (s_poll_t *self)
     }
     dt_result_free (&call->result);
     console_answer_json (call, 200, console_json_taken (&self->taken, items));
-    if (console_once_marker (call)) { // A repetition may be delivering these jobs by now.
-        self->taken.token = 0;
-    }
     if (!http_request_has_space (call->request, call->answer->body.bytes)) {
         return DT_BUSY;
     }
@@ -177,45 +196,9 @@ static void s_answer (s_poll_t *self, int code)
     if (code != DT_SUCCESS) {
         s_answer_none (self, code, call->result);
     }
-    if (code != DT_SUCCESS && self->taken.token != 0 && !self->is_repeated) {
-        const dt_call_options_t options = console_wait_options (call);
-        s_note_end (self, dt_client_take_end (call->client, self->queue, self->taken.token,
-                                              &options, NULL));
+    if (code != DT_SUCCESS && self->taken.token != 0) {
+        s_note_end (self, s_give_up (self));
     }
-}
-
-// Answer with the jobs of an earlier copy, whose lease restarts. False if it holds none.
-static bool s_answer_again (s_poll_t *self)
-{
-    console_call_t *call = self->call;
-    if (call->once.mark.kind != TXN_MARK_DONE) {
-        return false;
-    }
-    dt_consumer_t found;
-    int code = dt_client_queue_get (call->client, self->queue, NULL, &found, console_reply (call));
-    if (code == DT_SUCCESS) {
-        dt_topic_t topic = {0};
-        (void) dt_result_topic (call->result, &topic);
-        const dt_queue_t *queue = &found.queue;
-        self->taken = (dt_taken_t){
-            .queue_id = queue->id,
-            .token = txn_mark_token (call->once.mark, call->result->index),
-            .lease_ms = self->take.lease_ms ? self->take.lease_ms : queue->settings.lease_ms,
-            .missed = queue->missed,
-            .unfinished = queue->held + queue->delayed + queue->ready + topic.end - queue->next};
-        code = dt_client_take_extend (call->client, self->queue, self->taken.token,
-                                      (uint32_t) self->taken.lease_ms, NULL, console_reply (call));
-    }
-    if (code != DT_SUCCESS && !service_may_pass (code)) {
-        self->taken = (dt_taken_t){0};
-        return false;
-    }
-    if (code == DT_SUCCESS) {
-        dt_result_free (&call->result);
-    }
-    self->is_repeated = true;
-    s_answer (self, code);
-    return true;
 }
 
 static void s_answer_later (console_call_t *call)
@@ -247,8 +230,8 @@ static void s_end (s_poll_t *self)
     console_call_t *call = self->call;
     const dt_call_options_t options = console_wait_options (call);
     console_wait_asked (call, s_on_end,
-                        dt_client_take_end_async (call->client, self->queue, self->taken.token,
-                                                  &options, s_on_end, call));
+                        client_take_give_up (call->client, self->queue, self->taken.token, &options,
+                                             s_on_end, call));
 }
 
 static void s_on_page (void *argument, const dt_result_t *result)
@@ -299,9 +282,13 @@ static void s_on_take (void *argument, const dt_result_t *result)
 {
     s_poll_t *self = ((console_call_t *) argument)->state;
     const int code = s_note_take (self, result->code, result);
-    if (code == DT_SUCCESS) {
+    dt_result_t page = *result;
+    if (code == DT_SUCCESS && client_narrow_to_page (&page)) {
+        s_on_page (argument, &page);
+    } else if (code == DT_SUCCESS) {
         s_listen (self);
-    } else if (console_wait_is_for_move (self->call, result, self->deadline_ms)) {
+    } else if (s_drop_name (self, code) ||
+               console_wait_is_for_move (self->call, result, self->deadline_ms)) {
         s_register (self->call);
     } else {
         s_answer_none (self, code, result);
@@ -317,9 +304,9 @@ static void s_register (console_call_t *call)
     dt_call_options_t options = console_wait_options (call);
     options.no_session = true;
     console_wait_listen (call, s_on_news);
-    console_wait_asked (
-        call, s_on_take,
-        dt_client_take_async (call->client, self->queue, &self->take, &options, s_on_take, call));
+    console_wait_asked (call, s_on_take,
+                        client_take_and_read (call->client, self->queue, &self->take, self->name,
+                                              &options, s_on_take, call));
 }
 
 void console_take (console_call_t *call)
@@ -339,14 +326,12 @@ void console_take (console_call_t *call)
     self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
     call->run.due_ms = self.deadline_ms + CONSOLE_OVERTIME_MS;
     call->persists = wait_ms > 0;
-    if (s_answer_again (&self)) {
-        return;
-    }
+    self.name = console_once_name (call);
     if (wait_ms == 0) {
-        int code = dt_client_take (call->client, self.queue, &self.take, &s_without_session,
-                                   console_reply (call));
+        int code = s_take (&self);
+        code = s_drop_name (&self, code) ? s_take (&self) : code;
         code = s_note_take (&self, code, call->result);
-        if (code == DT_SUCCESS) {
+        if (code == DT_SUCCESS && !client_narrow_to_page (call->result)) {
             dt_result_free (&call->result);
         }
         s_answer (&self, code);

@@ -424,8 +424,8 @@ static json_t *s_headers (const dt_buffer_t *lines)
         const char *value = name + name_bytes + 2, *end = rawmemchr (value, '\r');
         const char *before = json_string_value (json_object_getn (headers, name, name_bytes));
         json_object_setn_new (headers, name, name_bytes,
-                              json_sprintf ("%s%s%.*s", before ? before : "", before ? ", " : "",
-                                            (int) (end - value), value));
+                              before ? json_sprintf ("%s, %.*s", before, (int) (end - value), value)
+                                     : json_stringn (value, (size_t) (end - value)));
         at += (size_t) (end - name) + 2;
     }
     return headers;
@@ -452,14 +452,17 @@ static void s_write_json (const http_answer_t *answer, dt_buffer_t *out)
 static void s_write_msgpack (const http_answer_t *answer, dt_buffer_t *out)
 {
     const msgpack_slice_t body = {answer->body.data, answer->body.bytes};
-    dt_buffer_t headers = {0};
-    console_json_append (&headers, s_headers (&answer->headers));
+    json_t *headers = s_headers (&answer->headers);
     msgpack_write_map (out, 3);
     msgpack_write_text (out, "status");
     msgpack_write_uint (out, (uint64_t) answer->status);
     msgpack_write_text (out, "headers");
-    console_msgpack_from_json (out, (msgpack_slice_t){headers.data, headers.bytes}, true);
-    dt_buffer_deinit (&headers);
+    msgpack_write_map (out, (uint32_t) json_object_size (headers));
+    for (void *at = json_object_iter (headers); at; at = json_object_iter_next (headers, at)) {
+        msgpack_write_text (out, json_object_iter_key (at));
+        msgpack_write_text (out, json_string_value (json_object_iter_value (at)));
+    }
+    json_decref (headers);
     msgpack_write_text (out, "body");
     if (!answer->type) {
         msgpack_write_nil (out);

@@ -104,8 +104,9 @@ typedef struct {
 typedef struct {
     uint64_t id; // That the queue must have; 0 accepts any.
     uint64_t token, offset, count, wait_ms, lease_ms, delay_ms;
+    uint64_t name; // Of a take, or 0.
     uint32_t mode, action, states;
-    bool has_start, has_key;
+    bool has_start, has_key, spares_repeated;
     uint64_t start;
     uint64_t key; // The hash of a message's key.
     msgpack_slice_t reason;

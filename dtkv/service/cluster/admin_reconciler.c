@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_env_posix.h"
 #include "base/dt_memory.h"
+#include "base/dt_pause_posix.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/cluster/admin_moved.h"
@@ -41,7 +42,7 @@ static const cluster_node_t *s_next_node (admin_reconciler_t *self)
 
 void admin_reconciler_turn (admin_reconciler_t *self)
 {
-    service_sleep (S_PAUSE_MS);
+    dt_pause_ms (S_PAUSE_MS);
     const cluster_node_t *node = s_next_node (self);
     const admin_cluster_source_t *source = &self->caller->cluster;
     admin_link_t link;

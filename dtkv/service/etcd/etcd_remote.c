@@ -9,6 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_buffer.h"
 #include "base/dt_memory.h"
+#include "base/dt_pause_posix.h"
 #include "dtkv/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/proto/healthpb.pb-c.h"
@@ -559,7 +560,7 @@ int etcd_remote_call_together (etcd_remote_t *self, const ProtobufCMessage *cons
         s_begin_at_twin (self, i, requests[i], &exchanges[i]);
     }
     bool has_ended[ETCD_REMOTE_CALLS_MAX] = {0};
-    for (size_t left = count; left > 0; service_sleep (S_CALL_WAIT_MS)) {
+    for (size_t left = count; left > 0; dt_pause_ms (S_CALL_WAIT_MS)) {
         for (size_t i = 0; i < count; i++) {
             CURLcode outcome;
             if (!has_ended[i] &&

@@ -4,6 +4,7 @@
 
 #include "base/dt_calendar.h"
 #include "base/dt_moment_posix.h"
+#include "base/dt_pause_posix.h"
 #include "dtkv/client/calls/client_diff.h"
 #include "dtkv/client/calls/client_past.h"
 #include "dtkv/client/calls/client_seek.h"
@@ -169,7 +170,7 @@ static uint64_t s_search_earliest (const s_choice_t *refused, uint64_t time_ms)
     // Right after an erasure, the group allows for a leader whose clock is ahead. Name no time before it has come.
     const int64_t ahead_ms = (int64_t) (named_ms - service_wall_ms ());
     if (ahead_ms > 0 && ahead_ms <= PROTOCOL_SKEW_MS) {
-        service_sleep ((uint32_t) ahead_ms);
+        dt_pause_ms ((uint32_t) ahead_ms);
     }
     uint64_t low = named_ms > time_ms ? named_ms : time_ms;
     uint64_t high = service_wall_ms ();

@@ -96,8 +96,10 @@ static void s_sum (dtkv_job_sums_t *sums, const dtkv_job_t *job, int64_t sign)
     const uint64_t state = job->state | (uint64_t) job->cause << 8;
     const uint64_t words[] = {job->offset,     job->token,   job->session, job->due_ms,
                               job->started_ms, job->time_ms, attempt,      state};
-    sums->digest += (uint64_t) sign * dtkv_words_hash (seed + job->copy_digest + job->key, words,
-                                                       sizeof words / sizeof *words);
+    sums->digest +=
+        (uint64_t) sign * dtkv_words_hash (seed + job->copy_digest + job->key + job->name, words,
+                                           sizeof words / sizeof *words);
+    sums->named += (uint64_t) sign * (job->name != 0);
     sums->copied_bytes += (uint64_t) sign * (job->copy ? dt_blob_bytes (job->copy) : 0);
     sums->reason_bytes += (uint64_t) sign * reason_bytes;
     for (int kind = 0; kind < DTKV_JOB_KINDS; kind++) {
@@ -229,7 +231,8 @@ static bool s_job_is_sound (const dtkv_jobs_t *self, const dtkv_job_t *job)
     return job->state < PROTOCOL_JOB_STATES && job->cause <= PROTOCOL_CAUSE_SESSION &&
            !job->is_settling &&
            (job->due_ms > 0) == (is_held || job->state == PROTOCOL_JOB_DELAYED) &&
-           (is_held ? job->token && job->attempts && job->lease_ms : !job->token && !job->session);
+           (is_held ? job->token && job->attempts && job->lease_ms
+                    : !job->token && !job->session && !job->name);
 }
 
 bool dtkv_jobs_are_sound (const dtkv_jobs_t *self)

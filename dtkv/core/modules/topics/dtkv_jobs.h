@@ -21,11 +21,15 @@ static inline uint64_t dtkv_holder_session (uint64_t holder)
     return holder / DTKV_HOLDER_PRINCIPAL == 1 ? 0 : holder;
 }
 
+// A take may have a name, so that a repetition finds its jobs. The name then gets this bit.
+#define DTKV_NAME_REPEATED (UINT64_C (1) << 63)
+
 typedef struct {
     uint64_t offset;
     uint64_t key;        // In a keyed queue, the hash of its key; otherwise 0.
     uint64_t token;      // Of the take that holds it; otherwise 0.
     uint64_t session;    // Of that take, or 0. See DTKV_HOLDER_PRINCIPAL.
+    uint64_t name;       // Of that take, or 0.
     uint64_t due_ms;     // The cluster time at which its lease or delay ends; otherwise 0.
     uint64_t started_ms; // The cluster time at which it was first taken.
     uint64_t time_ms;    // The wall time at which it was last taken or given back.
@@ -52,6 +56,7 @@ typedef struct {
     uint64_t digest;
     uint64_t copied_bytes;
     uint64_t reason_bytes;
+    uint64_t named;
 } dtkv_job_sums_t;
 
 // A zeroed set is empty.

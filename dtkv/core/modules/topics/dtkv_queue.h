@@ -18,6 +18,7 @@ typedef struct {
     uint64_t due_ms;  // The cluster time at which it stops waiting.
     uint32_t count;   // The most jobs that it wants.
     uint32_t lease_ms;
+    uint64_t name; // Or 0. See DTKV_NAME_REPEATED.
 } dtkv_take_t;
 
 typedef struct {
@@ -215,6 +216,14 @@ protocol_blocked_t dtkv_queue_explain (const dtkv_queue_t *self, uint64_t end, u
 // Give a take the jobs that are available now. Returns their number.
 uint32_t dtkv_queue_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
                               const dtkv_queue_context_t *context);
+
+// Find the take of the same holder and name as `take`, and mark it as repeated. Its jobs' lease restarts.
+// Returns its token and how many jobs it holds, or 0 if it neither waits nor holds any.
+uint64_t dtkv_queue_repeat_take (dtkv_queue_t *self, const dtkv_take_t *take, uint64_t cluster_ms,
+                                 uint32_t *count);
+
+// Whether a waiting take or a job has a name.
+bool dtkv_queue_has_names (const dtkv_queue_t *self);
 
 // Let a take wait. Its token is above those of all others.
 void dtkv_queue_add_take (dtkv_queue_t *self, const dtkv_take_t *take);

@@ -18,10 +18,11 @@ static const dtkv_job_t *s_job (const dtkv_queue_t *queue, size_t at)
 // Versions of a job share their blobs, so the pointers can be compared.
 static bool s_is_equal (const dtkv_job_t *a, const dtkv_job_t *b)
 {
-    return a->token == b->token && a->session == b->session && a->due_ms == b->due_ms &&
-           a->started_ms == b->started_ms && a->time_ms == b->time_ms && a->key == b->key &&
-           a->copy == b->copy && a->reason == b->reason && a->attempts == b->attempts &&
-           a->lease_ms == b->lease_ms && a->state == b->state && a->cause == b->cause;
+    return a->token == b->token && a->session == b->session && a->name == b->name &&
+           a->due_ms == b->due_ms && a->started_ms == b->started_ms && a->time_ms == b->time_ms &&
+           a->key == b->key && a->copy == b->copy && a->reason == b->reason &&
+           a->attempts == b->attempts && a->lease_ms == b->lease_ms && a->state == b->state &&
+           a->cause == b->cause;
 }
 
 // Takes the record.

@@ -16,6 +16,10 @@ enum {
 
 #define HAS_FLOW (UINT64_C (1) << 63)
 
+// With these flags, a queue's takes and a job have their name as a further word.
+#define TAKES_HAVE_NAMES (UINT64_C (1) << 62)
+enum { JOB_HAS_NAME = 1 << 15 };
+
 static uint64_t s_pair (uint32_t low, uint64_t high)
 {
     return low | high << 32;
@@ -24,7 +28,10 @@ static uint64_t s_pair (uint32_t low, uint64_t high)
 void dtkv_queue_record_write_queue (const dtkv_queue_t *queue, dt_buffer_t *out)
 {
     const uint64_t flag = dtkv_queue_has_flow (queue) ? HAS_FLOW : 0;
-    const uint64_t head[QUEUE_WORDS] = {s_pair (DTKV_RECORD_QUEUE, queue->take_count) | flag,
+    const uint64_t names =
+        queue->take_count > 0 && dtkv_queue_has_names (queue) ? TAKES_HAVE_NAMES : 0;
+    const uint64_t head[QUEUE_WORDS] = {s_pair (DTKV_RECORD_QUEUE, queue->take_count) | flag |
+                                            names,
                                         queue->id,
                                         queue->next,
                                         queue->acknowledged,
@@ -34,9 +41,9 @@ void dtkv_queue_record_write_queue (const dtkv_queue_t *queue, dt_buffer_t *out)
     dtkv_words_write (queue->settings, PROTOCOL_QUEUE_BASIC_SETTINGS, out);
     for (size_t i = 0; i < queue->take_count; i++) {
         const dtkv_take_t *take = &queue->takes[i];
-        const uint64_t words[TAKE_WORDS] = {take->token, take->session, take->due_ms,
-                                            s_pair (take->count, take->lease_ms)};
-        dtkv_words_write (words, TAKE_WORDS, out);
+        const uint64_t words[] = {take->token, take->session, take->due_ms,
+                                  s_pair (take->count, take->lease_ms), take->name};
+        dtkv_words_write (words, TAKE_WORDS + (names != 0), out);
     }
     if (flag) {
         dtkv_words_write (queue->settings + PROTOCOL_QUEUE_BASIC_SETTINGS,
@@ -56,9 +63,10 @@ void dtkv_queue_record_write_job (const dtkv_job_t *job, dt_buffer_t *out)
     dt_assert (job->state < PROTOCOL_JOB_STATES && !job->is_settling);
     const msgpack_slice_t reason = s_slice (job->reason);
     const msgpack_slice_t copy = s_slice (job->copy);
-    const uint64_t words[JOB_WORDS] = {
+    const uint32_t flag = job->name ? JOB_HAS_NAME : 0;
+    const uint64_t words[] = {
         s_pair (DTKV_RECORD_JOB, copy.bytes),
-        s_pair (job->state | (uint32_t) job->cause << 16, reason.bytes),
+        s_pair (job->state | flag | (uint32_t) job->cause << 16, reason.bytes),
         s_pair (job->attempts, job->lease_ms),
         job->offset,
         job->token,
@@ -66,8 +74,9 @@ void dtkv_queue_record_write_job (const dtkv_job_t *job, dt_buffer_t *out)
         job->due_ms,
         job->started_ms,
         job->time_ms,
-        job->key};
-    dtkv_words_write (words, JOB_WORDS, out);
+        job->key,
+        job->name};
+    dtkv_words_write (words, JOB_WORDS + (flag != 0), out);
     dt_buffer_append (out, reason.data, reason.bytes);
     dt_buffer_append (out, copy.data, copy.bytes);
 }
@@ -100,12 +109,13 @@ int64_t dtkv_queue_record_read_queue (const uint8_t *data, size_t bytes, dtkv_qu
     uint64_t words[QUEUE_WORDS];
     data = dtkv_words_read (data, words, QUEUE_WORDS);
     const bool has_flow = words[0] & HAS_FLOW;
-    const size_t takes = (words[0] & ~HAS_FLOW) >> 32;
+    const bool has_names = words[0] & TAKES_HAVE_NAMES;
+    const size_t takes = (words[0] & ~(HAS_FLOW | TAKES_HAVE_NAMES)) >> 32;
     if (takes > PROTOCOL_WAITING_TAKES_MAX) {
         return DT_ERR_CORRUPT;
     }
     const size_t fixed =
-        QUEUE_BYTES + takes * 8 * TAKE_WORDS + (has_flow ? FLOW_SETTINGS_BYTES : 0);
+        QUEUE_BYTES + takes * 8 * (TAKE_WORDS + has_names) + (has_flow ? FLOW_SETTINGS_BYTES : 0);
     if (bytes < fixed) {
         return 0;
     }
@@ -120,10 +130,10 @@ int64_t dtkv_queue_record_read_queue (const uint8_t *data, size_t bytes, dtkv_qu
     queue->missed = words[5];
     data = dtkv_words_read (data, queue->settings, PROTOCOL_QUEUE_BASIC_SETTINGS);
     for (size_t i = 0; i < takes; i++) {
-        data = dtkv_words_read (data, words, TAKE_WORDS);
+        data = dtkv_words_read (data, words, TAKE_WORDS + has_names);
         dtkv_queue_add_take (queue,
                              &(dtkv_take_t){words[0], words[1], words[2], (uint32_t) words[3],
-                                            (uint32_t) (words[3] >> 32)});
+                                            (uint32_t) (words[3] >> 32), has_names ? words[4] : 0});
     }
     (void) dtkv_words_read (data, queue->settings + PROTOCOL_QUEUE_BASIC_SETTINGS,
                             has_flow ? PROTOCOL_QUEUE_FLOW_SETTINGS : 0);
@@ -142,20 +152,24 @@ int64_t dtkv_queue_record_read_job (const uint8_t *data, size_t bytes, dtkv_job_
     data = dtkv_words_read (data, words, JOB_WORDS);
     const size_t copy_bytes = words[0] >> 32;
     const size_t reason_bytes = words[1] >> 32;
-    const uint16_t state = (uint16_t) words[1];
+    const bool has_name = words[1] & JOB_HAS_NAME;
+    const uint16_t state = words[1] % JOB_HAS_NAME;
     const uint16_t cause = (uint16_t) (words[1] >> 16);
     if (copy_bytes > TOPIC_MESSAGE_BYTES_MAX || reason_bytes > PROTOCOL_REASON_BYTES_MAX ||
         state >= PROTOCOL_JOB_STATES || cause > PROTOCOL_CAUSE_SESSION) {
         return DT_ERR_CORRUPT;
     }
-    const size_t whole = JOB_BYTES + reason_bytes + copy_bytes;
+    const size_t whole = JOB_BYTES + (has_name ? 8 : 0) + reason_bytes + copy_bytes;
     if (bytes < whole) {
         return 0;
     }
+    uint64_t name = 0;
+    data = dtkv_words_read (data, &name, has_name);
     *job = (dtkv_job_t){
         .offset = words[3],
         .token = words[4],
         .session = words[5],
+        .name = name,
         .due_ms = words[6],
         .started_ms = words[7],
         .time_ms = words[8],

@@ -48,7 +48,7 @@ static void s_give_back (dtkv_queue_t *self, dtkv_job_t *job, const dtkv_settlem
                             : PROTOCOL_JOB_READY;
     job->due_ms = delay_ms ? context->cluster_ms + delay_ms : 0;
     job->time_ms = context->wall_ms;
-    job->token = job->session = job->lease_ms = 0;
+    job->token = job->session = job->name = job->lease_ms = 0;
     job->is_settling = false;
     dtkv_jobs_keep (&self->jobs, job);
     dtkv_queue_note_due (self, job->due_ms);

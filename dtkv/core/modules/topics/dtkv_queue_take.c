@@ -88,6 +88,7 @@ static void s_hold (dtkv_queue_t *self, dtkv_job_t *job, const dtkv_take_t *take
     job->state = PROTOCOL_JOB_HELD;
     job->token = take->token;
     job->session = take->session;
+    job->name = take->name;
     job->lease_ms = take->lease_ms;
     job->due_ms = context->cluster_ms + take->lease_ms;
     job->time_ms = context->wall_ms;
@@ -358,7 +359,52 @@ static uint64_t s_digest (const dtkv_take_t *take)
 {
     const uint64_t words[] = {take->token, take->session, take->due_ms, take->count,
                               take->lease_ms};
-    return dtkv_words_hash (0, words, sizeof words / sizeof *words);
+    return dtkv_words_hash (take->name, words, sizeof words / sizeof *words);
+}
+
+static bool s_is_copy (const dtkv_take_t *take, uint64_t session, uint64_t name)
+{
+    return (name & ~DTKV_NAME_REPEATED) == take->name && session == take->session;
+}
+
+uint64_t dtkv_queue_repeat_take (dtkv_queue_t *self, const dtkv_take_t *take, uint64_t cluster_ms,
+                                 uint32_t *count)
+{
+    dtkv_jobs_t *jobs = &self->jobs;
+    uint64_t token = 0;
+    dtkv_job_t *job = dtkv_jobs_find (jobs, PROTOCOL_JOB_HELD, 0);
+    for (uint64_t left = jobs->sums.named; left > 0; job++) {
+        left -= job->state == PROTOCOL_JOB_HELD && job->name != 0;
+        if (job->state == PROTOCOL_JOB_HELD && s_is_copy (take, job->session, job->name) &&
+            job->due_ms > cluster_ms && (!token || token == job->token)) {
+            dtkv_jobs_edit (jobs, job);
+            job->name |= DTKV_NAME_REPEATED;
+            job->due_ms = cluster_ms + job->lease_ms;
+            dtkv_jobs_keep (jobs, job);
+            dtkv_queue_note_due (self, job->due_ms);
+            token = job->token;
+            ++*count;
+        }
+    }
+    for (size_t i = 0; !token && i < self->take_count; i++) {
+        dtkv_take_t *waiting = &self->takes[i];
+        if (s_is_copy (take, waiting->session, waiting->name) && waiting->due_ms > cluster_ms) {
+            self->takes_digest -= s_digest (waiting);
+            waiting->name |= DTKV_NAME_REPEATED;
+            self->takes_digest += s_digest (waiting);
+            token = waiting->token;
+        }
+    }
+    return token;
+}
+
+bool dtkv_queue_has_names (const dtkv_queue_t *self)
+{
+    size_t count = self->take_count;
+    while (count > 0 && self->takes[count - 1].name == 0) {
+        count--;
+    }
+    return count > 0 || self->jobs.sums.named > 0;
 }
 
 void dtkv_queue_add_take (dtkv_queue_t *self, const dtkv_take_t *take)

@@ -30,6 +30,16 @@ static uint64_t s_decode_lease (dtkv_decoder_t *decoder)
     return lease_ms;
 }
 
+// Older versions skip further elements of a log entry, whatever they are. So one that is not a number stays
+// unknown, and is not an error.
+static bool s_decode_added (dtkv_decoder_t *decoder, uint64_t *number)
+{
+    const bool is_there =
+        decoder->left > 0 && msgpack_cursor_kind (&decoder->cursor) == MSGPACK_KIND_UINT;
+    *number = is_there ? dtkv_decoder_optional (decoder, UINT64_MAX) : 0;
+    return is_there;
+}
+
 static void s_decode_take (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->queue.count = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TAKE_MAX);
@@ -37,6 +47,10 @@ static void s_decode_take (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->queue.wait_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
     request->queue.lease_ms = s_decode_lease (decoder);
     request->queue.id = dtkv_decoder_optional (decoder, UINT64_MAX);
+    if (dtkv_decoder_more (decoder)) { // read-from is for the host of the machine.
+        dtkv_decoder_skip (decoder, 1, DTKV_INNER_DEPTH);
+    }
+    (void) s_decode_added (decoder, &request->queue.name);
 }
 
 static int s_let_wait (dtkv_context_t *self, dtkv_queue_t *queue, const dtkv_take_t *take,
@@ -72,13 +86,22 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
     const uint64_t lease_ms = request->queue.lease_ms ? request->queue.lease_ms
                                                       : queue->settings[PROTOCOL_QUEUE_LEASE_MS];
     const uint64_t wait_ms = request->queue.wait_ms < lease_ms ? request->queue.wait_ms : lease_ms;
-    const dtkv_take_t take = {self->change.index, s_holder (self, self->session),
-                              self->now_ms + wait_ms, (uint32_t) request->queue.count,
-                              (uint32_t) lease_ms};
-    const uint32_t count = dtkv_queue_hand_out (queue, &take, &context);
-    code = count == 0 && wait_ms > 0
-               ? s_let_wait (self, queue, &take, dtkv_queue_jobs_left (&context) == 0)
-               : 0;
+    const dtkv_take_t take = {
+        .token = self->change.index,
+        .session = s_holder (self, self->session),
+        .due_ms = self->now_ms + wait_ms,
+        .count = (uint32_t) request->queue.count,
+        .lease_ms = (uint32_t) lease_ms,
+        .name = self->tree->has_level_13 ? request->queue.name & ~DTKV_NAME_REPEATED : 0};
+    uint32_t count = 0;
+    uint64_t token = take.name ? dtkv_queue_repeat_take (queue, &take, self->now_ms, &count) : 0;
+    if (token == 0) {
+        count = dtkv_queue_hand_out (queue, &take, &context);
+        token = count > 0 || wait_ms > 0 ? take.token : 0;
+        code = count == 0 && wait_ms > 0
+                   ? s_let_wait (self, queue, &take, dtkv_queue_jobs_left (&context) == 0)
+                   : 0;
+    }
     if (code) {
         return dtkv_reply_nil (self, code);
     }
@@ -86,7 +109,7 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
         dtkv_queue_explain (queue, context.end, self->now_ms, dtkv_queue_space (&context), false);
     msgpack_write_array (self->body, 7);
     msgpack_write_uint (self->body, queue->id);
-    msgpack_write_uint (self->body, count > 0 || wait_ms > 0 ? take.token : 0);
+    msgpack_write_uint (self->body, token);
     msgpack_write_uint (self->body, count);
     msgpack_write_uint (self->body, lease_ms);
     msgpack_write_uint (self->body, queue->missed);
@@ -150,6 +173,15 @@ int dtkv_take_extend (dtkv_context_t *self, const dtkv_request_t *request)
     return DTKV_SUCCESS;
 }
 
+static void s_decode_end (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    uint64_t repeats;
+    s_decode_token (request, decoder);
+    request->queue.spares_repeated = s_decode_added (decoder, &repeats);
+    decoder->unknown |= repeats != 0;
+}
+
+// A copy of a take that gives up must leave the jobs that another copy may have delivered.
 int dtkv_take_end (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_found_queue_t found;
@@ -160,7 +192,8 @@ int dtkv_take_end (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_queue_t *queue = dtkv_consumer_open_queue (self, &found);
     const dtkv_queue_context_t context = s_context (self, &found);
     uint64_t count = 0;
-    for (dtkv_job_t *job = s_first_held (self, queue, request->queue.token); job;
+    for (dtkv_job_t *job = s_first_held (self, queue, request->queue.token);
+         job && !(request->queue.spares_repeated && (job->name & DTKV_NAME_REPEATED));
          job = dtkv_queue_next_held (queue, job, request->queue.token), count++) {
         dtkv_queue_take_back (queue, job, &context);
     }
@@ -276,5 +309,5 @@ static uint64_t s_estimate_settle (const dtkv_context_t *context, const dtkv_req
 
 DTKV_WRITE (take, 2, s_decode_take, .traits = DTKV_OPEN_ENDED | DTKV_READS_PARENT);
 DTKV_WRITE (take_extend, 2, s_decode_extend, .traits = DTKV_OPEN_ENDED | DTKV_CLAIMS_NOTHING);
-DTKV_WRITE (take_end, 2, s_decode_token, .traits = DTKV_OPEN_ENDED | DTKV_CLAIMS_NOTHING);
+DTKV_WRITE (take_end, 2, s_decode_end, .traits = DTKV_OPEN_ENDED | DTKV_CLAIMS_NOTHING);
 DTKV_WRITE (settle, 4, s_decode_settle, .traits = DTKV_OPEN_ENDED, .estimate = s_estimate_settle);

@@ -195,6 +195,11 @@ static bool s_take_job (s_import_t *self)
     if (!self->queue || dtkv_queue_record_read_job (record.data, record.bytes, &job) <= 0) {
         return false;
     }
+    if (job.name && !self->tree->has_level_13) {
+        self->lacked_level = DT_LEVEL_SAFE_DEFAULTS;
+        s_release_blobs (&job);
+        return false;
+    }
     dtkv_jobs_t *jobs = &self->queue->jobs;
     dtkv_job_t *old = dtkv_jobs_from (jobs, job.offset);
     if (old && old->state == DTKV_JOB_DROPPED) {

@@ -34,11 +34,14 @@ void dtkv_topics_format (const dtkv_store_t *store, dtkv_header_t *header)
         dtkv_schedule_is_any (&store->tree)) {
         dtkv_header_require (header, DTKV_SNAPSHOT_ONE_TREE);
     }
-    for (size_t i = 0; topics->sums.queues_with_flow > 0 && i < topics->count; i++) {
+    for (size_t i = 0; topics->sums.queues > 0 && i < topics->count; i++) {
         const dtkv_topic_t *topic = dtkv_topics_at (topics, i);
         for (size_t j = 0; j < topic->queue_count; j++) {
             if (dtkv_key_rates_is_large (&topic->queues[j]->flow.limited)) {
                 dtkv_header_require (header, DTKV_SNAPSHOT_MANY_RATES);
+            }
+            if (dtkv_queue_has_names (topic->queues[j])) {
+                dtkv_header_require (header, DTKV_SNAPSHOT_LEVEL_13);
             }
         }
     }
