@@ -43,6 +43,12 @@ void *dt_by_id_at (const dt_by_id_t *self, size_t at)
     return at < self->count ? self->slots[self->first + at].item : NULL;
 }
 
+uint64_t dt_by_id_id_at (const dt_by_id_t *self, size_t at)
+{
+    dt_assert (at < self->count);
+    return self->slots[self->first + at].id;
+}
+
 static void *s_match (const dt_by_id_t *self, size_t at, uint64_t id)
 {
     return at < self->count && self->slots[self->first + at].id == id ? dt_by_id_at (self, at)

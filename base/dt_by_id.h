@@ -27,6 +27,9 @@ size_t dt_by_id_position (const dt_by_id_t *self, uint64_t id);
 void *dt_by_id_at (const dt_by_id_t *self, size_t at);
 void *dt_by_id_find (const dt_by_id_t *self, uint64_t id);
 
+// The id of an item that is there.
+uint64_t dt_by_id_id_at (const dt_by_id_t *self, size_t at);
+
 // The id must be new, and the item must not be NULL.
 void dt_by_id_add (dt_by_id_t *self, uint64_t id, void *item);
 

@@ -19,6 +19,12 @@
     X (WORK_NOT_SUMMED, "work-not-summed", "transaction-work-max limits each step by itself")      \
     X (WINDOW_UNBOUNDED, "window-unbounded", "one client may fill the log with any work")          \
     X (ACK_BEFORE_SYNC, "ack-before-sync", "log writes count as durable without a sync")           \
+    X (JOURNAL_ACK_BEFORE_SYNC, "journal-ack-before-sync", "the journal answers before its sync") \
+    X (JOURNAL_PAST_FLUSH, "journal-past-flush", "a record overtakes a flush of its own log") \
+    X (JOURNAL_TRIMMED_EARLY, "journal-trimmed-early", "the journal waits for no checkpoint") \
+    X (JOURNAL_NOT_VOIDED, "journal-not-voided", "truncated entries return from the journal") \
+    X (JOURNAL_UNDECLARED, "journal-undeclared", "the directory's version hides its journal") \
+    X (JOURNAL_DAMAGE_IGNORED, "journal-damage-ignored", "a damaged journal counts as complete") \
     X (SKIP_DIRECTORY_SYNC, "skip-directory-sync", "a new segment's name is not synced")           \
     X (NO_CRC_CHAIN, "no-crc-chain",                                                               \
        "a record that does not continue the checksum chain is accepted")                           \

@@ -27,6 +27,7 @@ dt_library (dt_storage
             log/log_store_flush.c
             log/log_store_read.c
             log/log_store_trim.c
+            log/log_tail.c
             node/data_dir.c
             node/data_dir_identity.c
             node/group_catalog.c
@@ -59,6 +60,7 @@ set_target_properties (dt_storage_sim PROPERTIES INTERFACE_DT_SIMULATED ON COMPA
 # The actor that owns a group's log and hard state.
 dt_library (dt_storage_actor
     SOURCES node/disk_reserve_actor.c log/log_writer_actor.c log/log_writer_actor_disk.c log/log_writer_actor_open.c log/log_writer_actor_past.c log/log_writer_actor_erase.c
+            log/log_writer_actor_journal.c log/log_journal.c log/log_journal_actor.c
     LINK dt_storage dt_actors)
 
 # The node's disk: calls suspend fibers.

@@ -69,6 +69,7 @@ struct node {
     node_factory_t factory;       // Of its state machines.
     node_hosts_t hosts;           // its threads
     uint64_t reserve_bytes;       // of the disk
+    log_journal_t *journal;
     disk_reserve_t *reserve;      // NULL: the disk is too small for one
     raft_node_t *node;            // NULL: it was not started
     node_store_t *store;          // Owned. NULL in the engine.
@@ -197,6 +198,9 @@ static int s_open_data_dir (node_t *self)
             },
             &self->data_dir);
     }
+    rc = rc ? rc
+            : log_journal_open (vfs_posix_vfs (self->vfs), self->env, data_dir_identity (self->data_dir),
+                                (log_journal_use_t) self->config->journal, &self->journal);
     rc = rc ? rc : node_permit_use_up (self->config, self->env);
     return rc ? rc : s_load_groups (self);
 }
@@ -338,6 +342,7 @@ static int s_new_node (node_t *self)
         .apps = self->hosts.apps[0] ? self->hosts.apps : NULL,
         .peer_port = self->ports.peers,
         .reserve = self->reserve,
+        .journal = self->journal,
         .checks_files = true,
         .boot_id = self->env->entropy (self->env) | 1,
         .directory_id = data_dir_identity (self->data_dir)->id,
@@ -479,6 +484,7 @@ static void s_free (node_t **self_p)
     }
     node_hosts_close (&self->hosts);
     node_rules_deinit (&self->rules);
+    log_journal_destroy (&self->journal);
     disk_reserve_destroy (&self->reserve);
     node_ports_close (&self->ports);
     node_groups_deinit (&self->groups);

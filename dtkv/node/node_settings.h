@@ -82,6 +82,9 @@
     X (node_disk_t, disk, "disk", CHOICE, "auto", \
        "How the Raft log is written: io_uring, thread (blocking calls on a separate thread), or auto " \
        "(io_uring if the kernel allows it).", .choices = CHOICES ("auto", "io_uring", "thread")) \
+    X (uint32_t, journal, "journal", CHOICE, "auto", \
+       "When groups share their syncs in one journal: auto (while several of them wait for a slow disk), " \
+       "always or never.", .choices = CHOICES ("auto", "always", "never")) \
     X (uint64_t, segment_bytes, "segment-size", SIZE, "64MiB", \
        "Maximum size of one file of the Raft log. It must be a multiple of 4KiB. A new log starts with a " \
        "file of 64KiB. No write can be larger than one file.", .low = 64 * KIB, .high = 1024 * MIB) \

@@ -146,6 +146,10 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     if (options->reserve) {
         self->disk_keeper = disk_keeper_new (options->lanes[0].disk, options->reserve);
     }
+    if (options->journal) {
+        self->journal = log_journal_start (options->journal, options->lanes[0].disk,
+                                           options->lanes[0].vfs, options->reserve, options->segment_bytes);
+    }
     if (options->talk.past && options->past_age_ms > 0 && options->past_bytes_max > 0) {
         raft_node_keep_past (self);
     }
@@ -455,7 +459,7 @@ static void s_set_stop_order (raft_node_t *self)
 {
     size_t count = self->groups_count;
     self->stop_order =
-        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 5 + NETS_MAX,
+        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 6 + NETS_MAX,
                    sizeof (actor_t *));
     for (size_t i = 0; i < count; i++) {
         actor_t *actors[RAFT_HOSTED_ACTORS];
@@ -472,6 +476,9 @@ static void s_set_stop_order (raft_node_t *self)
     self->stop_order[self->stop_count++] = raft_times_actor (self->times);
     if (self->past) {
         self->stop_order[self->stop_count++] = self->past;
+    }
+    if (self->journal) {
+        self->stop_order[self->stop_count++] = self->journal;
     }
     if (self->disk_keeper) {
         self->stop_order[self->stop_count++] = disk_keeper_actor (self->disk_keeper);

@@ -13,6 +13,7 @@
 #include "raft/machine/raft_machine_talk.h"
 #include "raft/machine/raft_side_effects.h"
 #include "raft/node/raft_lanes.h"
+#include "storage/log/log_journal.h"
 #include "storage/node/disk_reserve_actor.h"
 #include "storage/node/group_catalog.h"
 #include "storage/vfs/vfs.h"
@@ -88,6 +89,7 @@ typedef struct {
     bool checks_files;            // A group stops if its files are deleted or replaced.
     disk_reserve_t *reserve;      // borrowed: of the disk, kept by the first lane's vfs; NULL:
                                   // there is none
+    log_journal_t *journal;       // Borrowed, or NULL: that of the data directory.
     uint64_t boot_id;             // of this process, random; not 0
     uint64_t directory_id;        // of the data directory; 0: none is told
     curve_key_t node_key;         // by which other nodes know this one; all zero: it has none

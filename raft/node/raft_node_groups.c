@@ -257,6 +257,9 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                        .keeps_past = self->past.budget != NULL,
                                                        .tail_bytes = tail_bytes,
                                                        .giving_way_ns = &node->past_budget.giving_way_ns,
+                                                       .journal = self->is_hidden ? NULL : options->journal,
+                                                       // Such a machine resumes only from the segments.
+                                                       .syncs_alone = is_on_disk,
                                                    });
     s_name (self, "snapshot", name);
     self->snapshots = raft_snapshots_new (lane->disk, &(raft_snapshots_options_t){

@@ -48,6 +48,7 @@ struct raft_node {
     net_common_t common;                          // of the nets
     net_t *nets[NETS_MAX];                        // owned: one a front
     peers_t *peers;                               // NULL: no other nodes
+    actor_t *journal;                             // NULL: there is none
     disk_keeper_t *disk_keeper;                   // NULL: there is no reserve
     raft_keeper_t *keeper;                        // NULL: groups neither come nor go
     raft_calls_t *calls;                          // NULL: there is no service that makes calls

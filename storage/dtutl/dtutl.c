@@ -314,7 +314,12 @@ static void s_run (dtutl_t *self)
             return;
         }
     }
+    rc = self->identity_rc ? 0 : log_tails_read (&self->vfs.base, &self->env, &self->identity, &self->tails);
+    if (rc) {
+        s_complain (self, rc, LOG_JOURNAL_DIRECTORY);
+    }
     s_show_groups (self);
+    dt_by_id_deinit (&self->tails, log_tail_destroy);
 }
 
 int dtutl_main (int argc, char **argv, snapshot_check_new_fn *new_check)

@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "base/dt_env.h"
+#include "storage/log/log_tail.h"
 #include "storage/node/data_dir.h"
 #include "storage/snapshot/snapshot_check.h"
 #include "storage/storage_identity.h"
@@ -53,6 +54,7 @@ typedef struct {
     data_dir_identity_t identity; // if identity_rc is 0
     int identity_rc;
     const char *identity_why; // if it is not
+    dt_by_id_t tails;         // What the journal has of each group (log_tail.h).
     dtutl_exit_t result;      // the worst so far
     snapshot_check_new_fn *new_check; // for the content of snapshots
 } dtutl_t;

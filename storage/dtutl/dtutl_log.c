@@ -106,6 +106,26 @@ static int s_check_lost (dtutl_t *self, uint32_t group, const hard_state_value_t
     return data_dir_see_log_lost (&self->vfs.base, &self->env, path, used);
 }
 
+// Pass on the entries that only the journal has.
+static int s_replay_tail (const log_tail_t *tail, log_store_options_t options, log_tail_fn *take,
+                          void *argument)
+{
+    log_store_t *log = NULL;
+    log_report_t report;
+    options.may_catch_up = true;
+    int rc = tail ? log_store_open_readonly (&options, &log, &report) : DT_ERR_NOT_FOUND;
+    rc = rc ? rc : log_tail_replay (tail, log, take, argument);
+    log_store_close (&log);
+    return tail && tail->is_damaged ? DT_ERR_CORRUPT : rc == DT_ERR_NOT_FOUND ? 0 : rc;
+}
+
+static int s_note_last (void *object, const log_batch_t *batch, uint64_t first)
+{
+    (void) first;
+    dtutl_add_number (object, "last_index_in_journal", log_batch_last (batch));
+    return 0;
+}
+
 void dtutl_verify_log (dtutl_t *self, uint32_t group)
 {
     char path[DATA_DIR_PATH_BYTES];
@@ -126,6 +146,12 @@ void dtutl_verify_log (dtutl_t *self, uint32_t group)
         s_add_report (object, &report);
     } else {
         dtutl_note (self, s_check_lost (self, group, &state));
+    }
+    if (rc == 0) {
+        rc = s_replay_tail (dt_by_id_find (&self->tails, group), options, s_note_last, object);
+        if (rc != 0) {
+            snprintf (report.why, sizeof report.why, "its last entries cannot be read from the journal");
+        }
     }
     if (rc == 0) {
         rc = s_check_repair (object, state.repair_until, options.snapshot_index, &report);
@@ -268,6 +294,7 @@ static const char *s_type_name (uint8_t type)
     }
 }
 
+// `segment` is NULL for an entry in the journal.
 static void s_dump_entry (dtutl_t *self, uint32_t group, const dtutl_segment_t *segment,
                           const log_record_t *record)
 {
@@ -288,9 +315,13 @@ static void s_dump_entry (dtutl_t *self, uint32_t group, const dtutl_segment_t *
     dtutl_add_number (object, "session_seq", entry->session_seq);
     dtutl_add_number (object, "session_ack", entry->session_ack);
     json_object_set_new (object, "live",
-                         json_boolean (segment->live && entry->index < segment->end));
-    dtutl_add_number (object, "segment", segment->seq);
-    dtutl_add_number (object, "offset", record->offset);
+                         json_boolean (!segment || (segment->live && entry->index < segment->end)));
+    if (segment) {
+        dtutl_add_number (object, "segment", segment->seq);
+        dtutl_add_number (object, "offset", record->offset);
+    } else {
+        json_object_set_new (object, "in_journal", json_true ());
+    }
     dtutl_add_number (object, "payload_bytes", entry->payload_bytes);
     dtutl_add_bytes (self, object, "payload", entry->payload, entry->payload_bytes);
     dtutl_emit (self, object);
@@ -392,6 +423,21 @@ static void s_dump_segment (dtutl_t *self, uint32_t group, const char *directory
     (void) walk.file->ops->close (walk.file); // opened for reading: nothing can be lost
 }
 
+typedef struct {
+    dtutl_t *tool;
+    uint32_t group;
+} s_dumping_t;
+
+static int s_dump_batch (void *argument, const log_batch_t *batch, uint64_t first)
+{
+    const s_dumping_t *self = argument;
+    for (uint64_t index = first; index <= log_batch_last (batch); index++) {
+        s_dump_entry (self->tool, self->group, NULL,
+                      &(log_record_t){.entry = *log_batch_entry (batch, index)});
+    }
+    return 0;
+}
+
 void dtutl_dump_log (dtutl_t *self, uint32_t group)
 {
     char directory[DATA_DIR_PATH_BYTES];
@@ -412,4 +458,11 @@ void dtutl_dump_log (dtutl_t *self, uint32_t group)
         }
     }
     free (segments);
+    const log_store_options_t options = {.vfs = &self->vfs.base,
+                                         .env = &self->env,
+                                         .directory = directory,
+                                         .identity = dtutl_identity (self, group),
+                                         .has_no_snapshot = true};
+    dtutl_note (self, s_replay_tail (dt_by_id_find (&self->tails, group), options, s_dump_batch,
+                                     &(s_dumping_t){self, group}));
 }

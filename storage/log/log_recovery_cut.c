@@ -73,6 +73,9 @@ static bool s_continues (const log_recovery_t *self, size_t kept)
 {
     uint64_t snapshot = self->options->snapshot_index;
     const log_segment_header_t *oldest = &self->segments[0]->header;
+    if (self->options->has_no_snapshot) {
+        return true;
+    }
     if (oldest->first_index > snapshot + 1 || self->segments[kept - 1]->last_index <= snapshot) {
         return false;
     }

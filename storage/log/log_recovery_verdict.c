@@ -210,7 +210,7 @@ int log_recovery_check_bounds (log_recovery_t *self)
     }
     uint64_t snapshot = options->snapshot_index;
     uint64_t before = oldest->header.first_index - 1;
-    if (before > snapshot) {
+    if (before > snapshot && !options->has_no_snapshot) {
         log_recovery_place (self, oldest->header.seq, 0, snapshot + 1,
                             "the log begins after the end of the snapshot");
         dt_log_error (options->env, "log",
@@ -219,7 +219,7 @@ int log_recovery_check_bounds (log_recovery_t *self)
                       (unsigned long long) snapshot);
         return DT_ERR_GAP;
     }
-    if (snapshot == 0) {
+    if (snapshot == 0 || (options->may_catch_up && last->last_index < snapshot)) {
         return 0;
     }
     uint64_t term =

@@ -19,7 +19,7 @@
 //    64  u32 prev_chain     chain crc after that entry (of the last record that counts before this)
 //    68  u32 salt           of record headers; the same in all segments of a log
 //    72  u32 segment_bytes  of the file when it was made
-//    76  u32 flags          LOG_SEGMENT_RESTART, LOG_SEGMENT_CLEARED; unknown ones are ignored
+//    76  u32 flags          LOG_SEGMENT_RESTART, _CLEARED and _FOLLOWS; unknown ones are ignored
 //    80  u64 created_ms     wall clock; informational
 //
 // The header of a segment also says where the one before it ends: at entry first_index - 1, with
@@ -41,6 +41,7 @@ enum {
     LOG_SEGMENT_VERSION = 2,
     LOG_SEGMENT_RESTART = 1,        // nothing before this segment belongs to the log
     LOG_SEGMENT_CLEARED = 2,        // A hint for speed: the file was not filled (log_bulk.h).
+    LOG_SEGMENT_FOLLOWS = 4,        // It was begun only because the one before it was full.
     LOG_SEGMENT_RESERVED = 2 * 512, // at the end: room for the END record
     LOG_PATH_BYTES = 512,           // longest path, with its zero
 };

@@ -335,6 +335,29 @@ uint64_t log_store_room (const log_store_t *self)
     return there > here ? there : here;
 }
 
+log_place_t log_store_place (const log_store_t *self)
+{
+    return (log_place_t){self->salt, log_store_current (self)->header.seq};
+}
+
+bool log_store_fits (const log_store_t *self)
+{
+    return self->planned_rolls == 0;
+}
+
+int log_store_judge_place (const log_store_t *self, log_place_t place)
+{
+    uint64_t oldest = log_store_current (self)->header.seq;
+    if (place.salt == self->salt && place.seq > oldest) {
+        return DT_ERR_CORRUPT;
+    }
+    for (size_t i = self->segment_count;
+         i-- > 0 && (self->segments[i]->header.flags & LOG_SEGMENT_FOLLOWS);) {
+        oldest = self->segments[i]->header.prev_seq;
+    }
+    return place.salt == self->salt && place.seq >= oldest ? 0 : DT_ERR_NOT_FOUND;
+}
+
 // --- opening -------------------------------------------------------------------------------------
 
 static bool s_options_valid (const log_store_options_t *options)

@@ -65,6 +65,8 @@ typedef struct {
     bool drops_past;             // Delete the segments that the snapshot covers, without reading them.
     bool salvage;                // log_store_open_readonly: of a CORRUPT log show what stands
                                  // before the damage, be that a whole segment
+    bool has_no_snapshot;        // The log may begin anywhere, as the journal does.
+    bool may_catch_up;           // If it ends before the snapshot, it is not restarted yet.
     log_progress_t progress;     // of long flushes
 } log_store_options_t;
 
@@ -181,6 +183,27 @@ bool log_store_wants_prepare (const log_store_t *self);
 // Bytes (as by log_store_entry_bytes, plus a sector and a record header per flush) that can be
 // appended and flushed without asking the disk for space [DISK-11].
 uint64_t log_store_room (const log_store_t *self);
+
+// --- for the journal -----------------------------------------------------------------------------
+
+// Names a segment of one log.
+typedef struct {
+    uint32_t salt;
+    uint64_t seq;
+} log_place_t;
+
+static inline bool log_place_is_same (log_place_t one, log_place_t other)
+{
+    return one.salt == other.salt && one.seq == other.seq;
+}
+
+// The segment that is written to, and whether all pending entries fit into it.
+log_place_t log_store_place (const log_store_t *self);
+bool log_store_fits (const log_store_t *self);
+
+// Whether the log has only grown since it was at this place: 0. DT_ERR_NOT_FOUND: it has been cut or
+// begun anew. DT_ERR_CORRUPT: it has lost that segment. No I/O.
+int log_store_judge_place (const log_store_t *self, log_place_t place);
 
 // --- shortening ----------------------------------------------------------------------------------
 

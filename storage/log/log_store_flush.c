@@ -135,6 +135,7 @@ static int s_roll_for (log_store_t *self, const log_extent_t *extent)
         .prev_seq = extent->prev_seq,
         .prev_term = extent->prev_term,
         .prev_chain = extent->prev_chain,
+        .flags = LOG_SEGMENT_FOLLOWS,
         .segment_bytes = extent->segment_bytes,
     };
     int rc = log_store_roll (self, &roll);

@@ -97,6 +97,7 @@ static void s_on_append (log_writer_t *self, const log_writer_append_t *append)
         log_writer_fail (self, rc);
         return;
     }
+    log_writer_share_append (self, append);
     self->dirty = true;
     self->marked = false;
     log_writer_watch_room (self);
@@ -167,6 +168,9 @@ static int s_cut (log_writer_t *self, const log_cut_t *cut)
         if (rc != DT_ERR_NO_SPACE || actor_stopping (self->actor) || self->failed ||
             atomic_load (&self->hurry)) {
             self->cut_waits = false;
+            if (rc == 0) {
+                log_writer_share_on_new_segment (self);
+            }
             log_writer_prepare (self); // it tells that there is room again
             log_writer_erasure_on_cut (self);
             return rc;
@@ -204,6 +208,7 @@ static void s_read (log_writer_t *self, const log_writer_read_t *read)
     log_writer_read_done_t *done = log_writer_message_new (LOG_WRITER_READ_DONE);
     done->first = read->first;
     done->cookie = read->cookie;
+    log_writer_await_checkpoint (self, read->first);
     done->rc = log_store_read (self->store, read->first, read->last, read->bytes_max, &done->batch);
     if (log_store_term (self->store, read->first - 1, &done->previous_term) != 0) {
         done->previous_term = 0;
@@ -293,6 +298,18 @@ static void s_on_note (log_writer_t *self, uint64_t index)
     }
 }
 
+// A start takes a commit index beyond the segments for damage, so a note waits for the checkpoint.
+static void s_write_note (log_writer_t *self)
+{
+    log_sharing_t *sharing = &self->sharing;
+    const uint64_t wanted = sharing->note;
+    const uint64_t index = sharing->sent ? MIN (wanted, log_store_durable (self->store)) : wanted;
+    sharing->note = index < wanted ? wanted : 0;
+    if (!self->failed && wanted > 0 && (index == wanted || index > self->commit)) {
+        s_on_note (self, index);
+    }
+}
+
 static void s_on_repaired (log_writer_t *self)
 {
     hard_state_value_t value = hard_state_get (self->hard_state);
@@ -311,9 +328,23 @@ static void s_on_repaired (log_writer_t *self)
                  self->directory);
 }
 
+void log_writer_tell_appended (log_writer_t *self, uint64_t index, int64_t began_ns)
+{
+    log_writer_appended_t *appended = log_writer_message_new (LOG_WRITER_APPENDED);
+    appended->index = self->sharing.told = index;
+    appended->cuts = self->cuts;
+    appended->taken_ns = fiber_now_ns () - began_ns;
+    if (log_store_term (self->store, index, &appended->term) == 0 && index > 0) {
+        log_writer_answer (self, appended);
+    } else {
+        free (appended);
+    }
+}
+
 static void s_flush (log_writer_t *self)
 {
     uint64_t durable = 0;
+    log_writer_share_flush_begins (self);
     self->dirty = false;
     self->due = false;
     int64_t *write = log_writer_begin_write (self);
@@ -330,15 +361,10 @@ static void s_flush (log_writer_t *self)
         log_writer_fail (self, rc);
         return;
     }
-    log_writer_appended_t *appended = log_writer_message_new (LOG_WRITER_APPENDED);
-    appended->index = durable;
-    appended->cuts = self->cuts;
-    appended->taken_ns = fiber_now_ns () - began_ns;
-    if (log_store_term (self->store, durable, &appended->term) == 0 && durable > 0) {
-        log_writer_answer (self, appended);
-    } else {
-        free (appended);
+    if (durable > self->sharing.told || self->sharing.sent == 0) {
+        log_writer_tell_appended (self, durable, began_ns);
     }
+    log_writer_share_flush_ended (self, rc, fiber_now_ns () - began_ns);
     if (rc == DT_ERR_NO_SPACE && atomic_load (&self->hurry)) {
         log_writer_fail (self, rc);
     }
@@ -350,20 +376,23 @@ static void s_flush (log_writer_t *self)
 static void s_run_flush (void *argument)
 {
     log_writer_t *self = argument;
-    while (self->due && !self->failed && log_store_can_flush (self->store)) {
+    while (self->due && !self->failed && log_writer_needs_flush (self) &&
+           log_store_can_flush (self->store)) {
         s_flush (self);
     }
     self->flushers--;
+    log_writer_count_waiting (self);
     fiber_condition_signal_all (self->flushed);
 }
 
 static void s_start_flusher (log_writer_t *self)
 {
     self->due = true;
-    if (self->flushers == LOG_FLIGHTS_MAX || !log_store_can_flush (self->store)) {
+    if (!log_writer_needs_flush (self) || self->flushers == LOG_FLIGHTS_MAX || !log_store_can_flush (self->store)) {
         return; // one of those that fly will see to it
     }
     self->flushers++;
+    log_writer_count_waiting (self);
     if (!fiber_start (actor_group (self->actor), "flush", s_run_flush, self, NULL)) {
         s_run_flush (self); // out of stacks
     }
@@ -412,7 +441,13 @@ static void s_handle (log_writer_t *self, actor_message_t *message)
         s_on_repaired (self);
         break;
     case LOG_WRITER_NOTE:
-        s_on_note (self, ((log_writer_index_t *) message)->index);
+        self->sharing.note = ((log_writer_index_t *) message)->index;
+        if (self->sharing.sent == 0) {
+            s_write_note (self);
+        }
+        break;
+    case LOG_JOURNAL_RECORD:
+        log_writer_on_journal (self, (log_journal_record_t *) message);
         break;
     default:
         dt_unreachable ();
@@ -430,9 +465,12 @@ static void s_write_what_piled_up (log_writer_t *self)
         s_await_flushers (self);
         log_writer_erase (self);
     }
-    if (self->dirty && !self->failed && fiber_now_ns () >= self->retry_ns) {
+    self->sharing.wants_checkpoint |= fiber_now_ns () >= log_writer_checkpoint_due_ns (self);
+    if ((self->dirty || self->sharing.wants_checkpoint) && !self->failed &&
+        fiber_now_ns () >= self->retry_ns) {
         s_start_flusher (self);
     }
+    s_write_note (self);
     if (self->store && log_store_wants_prepare (self->store)) {
         log_writer_prepare (self);
     }
@@ -441,7 +479,7 @@ static void s_write_what_piled_up (log_writer_t *self)
 // Nothing arrived for a while: prove the last batch.
 static void s_idle (log_writer_t *self)
 {
-    if (self->failed || !self->store || self->marked || self->dirty || self->flushers > 0) {
+    if (self->failed || !self->store || self->marked || self->dirty || self->flushers > 0 || self->sharing.sent > 0) {
         return;
     }
     self->marked = true;
@@ -461,7 +499,8 @@ static int64_t s_deadline_ns (const log_writer_t *self)
     if (self->dirty && !self->due) {
         return self->retry_ns;
     }
-    return self->marked ? s_next_check_ns (self) : fiber_now_ns () + MARK_AFTER_NS;
+    return MIN (self->marked ? s_next_check_ns (self) : fiber_now_ns () + MARK_AFTER_NS,
+                log_writer_checkpoint_due_ns (self));
 }
 
 static void s_run (void *argument)
@@ -491,13 +530,16 @@ static void s_run (void *argument)
     self->ending = true;
     fiber_condition_signal_all (self->prepare);
     fiber_condition_signal_all (self->watch);
+    fiber_condition_signal_all (self->flushed);
     while (self->preparing || self->reading || self->watching) {
         (void) fiber_condition_wait (self->rest, FIBER_FOREVER);
     }
-    if (self->dirty && !self->failed) {
+    if ((self->dirty || self->sharing.sent > 0) && !self->failed) {
         s_flush (self);
     }
+    s_write_note (self);
     s_idle (self);
+    log_writer_share_end (self);
     log_store_close (&self->store);
     hard_state_close (&self->hard_state);
 }

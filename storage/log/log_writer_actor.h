@@ -14,6 +14,7 @@
 
 #include "actors/actor.h"
 #include "storage/log/log_entry.h"
+#include "storage/log/log_journal.h"
 #include "storage/log/log_store.h"
 #include "storage/node/disk_reserve.h"
 #include "storage/node/hard_state.h"
@@ -37,6 +38,8 @@ typedef struct {
     bool keeps_past;     // COMPACT drops only what RETAIN allows.
     uint64_t tail_bytes; // Then OPENED shows only so much of the log that the snapshot covers.
     const _Atomic int64_t *giving_way_ns; // Borrowed, or NULL: until then, space is being freed.
+    log_journal_t *journal; // Borrowed, or NULL: that of the node.
+    bool syncs_alone;       // It only replays what it finds there.
 } log_writer_options_t;
 
 enum { LOG_WRITER_STALL_MS = 1000 };

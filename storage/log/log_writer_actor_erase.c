@@ -19,6 +19,7 @@ void log_writer_on_erase (log_writer_t *self, uint64_t id)
 {
     if (id != log_store_last_erasure (self->store)) {
         self->erasure.id = id;
+        self->erasure.ticket = 0;
         s_enter (self, LOG_ERASURE_WANTED);
     }
 }
@@ -60,8 +61,9 @@ void log_writer_erase (log_writer_t *self)
     const bool begins = self->erasure.stage == LOG_ERASURE_WANTED;
     int64_t *write = log_writer_begin_write (self);
     // What a repair has set aside may be the only copy of some entries, and goes when the repair ends.
+    log_journal_t *journal = self->options.journal;
     const int rc = begins            ? log_store_begin_erasure (self->store)
-                   : self->has_aside ? DT_ERR_AGAIN
+                   : self->has_aside || (journal && !log_journal_purge (journal, &self->erasure.ticket)) ? DT_ERR_AGAIN
                                      : log_store_end_erasure (self->store, self->erasure.id);
     log_writer_end_write (self, write, rc);
     if (rc == DT_ERR_AGAIN || rc == DT_ERR_NO_SPACE) {
@@ -69,6 +71,7 @@ void log_writer_erase (log_writer_t *self)
     } else if (rc != 0) {
         log_writer_fail (self, rc);
     } else if (begins) {
+        log_writer_share_on_new_segment (self);
         s_tell_sealed (self);
     } else {
         s_enter (self, LOG_ERASURE_NONE);

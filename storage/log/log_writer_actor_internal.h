@@ -5,6 +5,7 @@
 //     log_writer_actor_disk.c   how the disk is: full, stalled, failed; segments prepared ahead
 //     log_writer_actor_past.c   what is compacted, and what stays for the past
 //     log_writer_actor_erase.c  erasures
+//     log_writer_actor_journal.c  entries that are durable in the node's journal
 
 #ifndef LOG_WRITER_ACTOR_INTERNAL_H
 #define LOG_WRITER_ACTOR_INTERNAL_H
@@ -18,7 +19,7 @@
 // How often a full disk is looked at again.
 #define LOG_WRITER_FULL_RETRY_NS (500 * INT64_C (1000000))
 
-enum { WRITES_MAX = LOG_FLIGHTS_MAX + 1 }; // flushes, and what the main fiber writes
+enum { WRITES_MAX = LOG_FLIGHTS_MAX + 2 }; // flushes, the journal's, and what the main fiber writes
 
 // See log_writer_actor_erase.c.
 typedef enum {
@@ -33,7 +34,24 @@ typedef struct {
     uint64_t id;    // The owner's.
     uint64_t last;  // The last entry in the files that are to go.
     int64_t due_ns; // When to try the next step.
+    uint64_t ticket; // For log_journal_purge.
 } log_erasure_t;
+
+// See log_writer_actor_journal.c.
+typedef struct {
+    bool is_possible;      // The log is open, and on the journal's disk.
+    bool waits;            // It counts among the groups that wait for that disk.
+    bool needs_flush;      // Some of the new entries cannot go to the journal.
+    bool wants_checkpoint;
+    dt_buffer_t entries;   // Otherwise all new ones, encoded,
+    uint64_t first;        // from this index on.
+    uint64_t sent;         // The last entry of the log's tail in the journal; 0 if it has none.
+    uint64_t told;         // The last that the owner knows to be durable, since the last cut.
+    uint64_t unshared;     // The last that only a flush makes durable.
+    uint64_t note;         // A commit index that waits for the checkpoint; or 0.
+    int64_t checkpoint_ns; // When that is due; or 0.
+    int64_t *write;        // The wait for the journal, from log_writer_begin_write; or NULL.
+} log_sharing_t;
 
 struct log_writer {
     actor_t *actor;                // owned by its host
@@ -51,6 +69,7 @@ struct log_writer {
     uint64_t unretained;           // and the past without those up to this one.
     log_writer_retain_t *retain;   // Owned: the last one that came; or NULL.
     log_erasure_t erasure;         // The one in progress.
+    log_sharing_t sharing;
     bool has_aside;                // The repair has set segments aside (log_aside.h).
     bool dirty;                    // entries were appended since the last flush began
     int64_t retry_ns;              // after a full disk: when to try again
@@ -81,6 +100,30 @@ struct log_writer {
 
 // Send a message to the owner.
 void log_writer_answer (log_writer_t *self, void *message);
+
+// Tell it that the entries up to this one are durable, by a write that began then.
+void log_writer_tell_appended (log_writer_t *self, uint64_t index, int64_t began_ns);
+
+// log_writer_actor_journal.c
+// The entries have been appended to the store.
+void log_writer_share_append (log_writer_t *self, const log_writer_append_t *append);
+// The hard state is durable. Send the new entries to the journal if possible, and say whether to flush.
+bool log_writer_needs_flush (log_writer_t *self);
+void log_writer_on_journal (log_writer_t *self, const log_journal_record_t *answer);
+int64_t log_writer_checkpoint_due_ns (const log_writer_t *self);
+// Around each flush; after a flusher has begun or ended; and after a cut or an erasure has emptied the buffers.
+void log_writer_share_flush_begins (log_writer_t *self);
+void log_writer_share_flush_ended (log_writer_t *self, int rc, int64_t taken_ns);
+void log_writer_count_waiting (log_writer_t *self);
+void log_writer_share_on_new_segment (log_writer_t *self);
+// Wait until an entry that is only in the journal can be read.
+void log_writer_await_checkpoint (log_writer_t *self, uint64_t index);
+// What an earlier writer has left in the journal, or NULL; and appending that to the open log, durably.
+const log_tail_t *log_writer_tail (const log_writer_t *self);
+int log_writer_replay (log_writer_t *self);
+// The log is open, and needs no tail; and the writer ends.
+void log_writer_share_begin (log_writer_t *self, const char *log_directory);
+void log_writer_share_end (log_writer_t *self);
 
 // log_writer_actor_disk.c
 // Tell the owner that the disk failed, once; from then on every request is dropped.

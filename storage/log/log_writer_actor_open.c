@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
@@ -220,6 +221,45 @@ static int s_open_without_past (log_writer_t *self, log_store_options_t options,
     return 0;
 }
 
+// A snapshot may be ahead of the segments, while the entries after it are in the journal. So the log is
+// restarted only if it is still behind after the replay.
+static int s_open_and_replay (log_writer_t *self, log_store_options_t options, log_report_t *report)
+{
+    options.may_catch_up = log_writer_tail (self) != NULL;
+    int rc = log_store_open (&options, &self->store, report);
+    if (rc == DT_ERR_CORRUPT && self->options.keeps_past) {
+        rc = s_open_without_past (self, options, report);
+    }
+    if (rc != 0 || !options.may_catch_up) {
+        return rc;
+    }
+    const bool was_behind = log_store_last (self->store) < options.snapshot_index;
+    rc = log_writer_replay (self);
+    if (rc == DT_ERR_CORRUPT) {
+        report->lost_until = log_tail_last (log_writer_tail (self));
+        (void) snprintf (report->why, sizeof report->why,
+                         "entries are missing between the log and the journal");
+    }
+    if (rc != 0 || was_behind) {
+        log_store_close (&self->store);
+    }
+    options.may_catch_up = false;
+    return rc == 0 && was_behind ? log_store_open (&options, &self->store, report) : rc;
+}
+
+// Nobody knows what a damaged journal had of this log.
+static int s_distrust (log_writer_t *self, const log_writer_open_t *open, hard_state_value_t *value)
+{
+    if (open->may_repair) {
+        return s_begin_repair (self, value, UINT64_MAX);
+    }
+    dt_log_error (self->env, actor_name (self->actor),
+                  "the log under %s may lack acknowledged entries, because the journal is damaged, and "
+                  "no other voter has them; see docs/operate/TROUBLESHOOTING.md",
+                  self->directory);
+    return DT_ERR_CORRUPT;
+}
+
 static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_state_value_t *value)
 {
     char path[1024];
@@ -239,20 +279,23 @@ static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_s
         .progress = {(int64_t) self->options.stall_ms * 1000000 / 2, log_writer_note_progress, self},
     };
     log_report_t report = {0};
-    int rc = log_store_open (&options, &self->store, &report);
-    if (rc == DT_ERR_CORRUPT && self->options.keeps_past) {
-        rc = s_open_without_past (self, options, &report);
-    }
+    int rc = s_open_and_replay (self, options, &report);
     s_say_opened (self, path, rc, &report);
     bool is_damaged = rc == DT_ERR_CORRUPT;
     if ((is_damaged || rc == DT_ERR_GAP) && open->may_repair) {
         options.repair = true;
         options.sets_aside = true;
-        rc = s_begin_repair (self, value, report.lost_until);
+        rc = s_begin_repair (self, value, MAX (report.lost_until, log_tail_last (log_writer_tail (self))));
         if (rc == 0) {
             rc = log_store_open (&options, &self->store, &report);
             s_say_opened (self, path, rc, &report);
         }
+    }
+    if (rc == 0 && log_tail_last (log_writer_tail (self)) == UINT64_MAX) {
+        rc = s_distrust (self, open, value);
+    }
+    if (rc == 0) {
+        log_writer_share_begin (self, path);
     }
     self->unverified_until = report.skipped_until;
     self->has_aside = report.has_aside;

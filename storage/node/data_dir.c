@@ -23,12 +23,11 @@ struct data_dir {
     data_dir_identity_t identity;
 };
 
-static int s_write_identity (data_dir_t *self)
+int data_dir_write_identity (vfs_t *vfs, const data_dir_identity_t *identity)
 {
-    vfs_t *vfs = self->vfs;
     vfs_file_t *file = NULL;
     uint8_t *data = dt_malloc (DATA_DIR_IDENTITY_BYTES);
-    data_dir_identity_encode (&self->identity, data);
+    data_dir_identity_encode (identity, data);
     int rc = vfs->ops->open (vfs, s_identity_tmp, VFS_WRITE | VFS_CREATE | VFS_TRUNCATE, &file);
     if (rc == 0) {
         rc = file->ops->write_sync (file, data, DATA_DIR_IDENTITY_BYTES, 0);
@@ -161,7 +160,7 @@ static int s_initialise (data_dir_t *self, bool is_new, bool restored)
     }
     if (rc == 0) {
         self->identity.id = self->env->entropy (self->env) | 1;
-        rc = s_write_identity (self);
+        rc = data_dir_write_identity (vfs, &self->identity);
     }
     if (rc) {
         dt_log_error (self->env, "data", "%s cannot be initialised: %s", self->name,

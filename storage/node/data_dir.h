@@ -7,6 +7,7 @@
 //     groups/<group id>/hard_state hard_state.h
 //     groups.catalog               group_catalog.h
 //     groups/removed-<group id>/   what a removed group has left; log_return.h
+//     journal/                     log_tail.h
 //     cluster/                     hidden_groups.h
 //     cluster_catalog              record_file.h
 //     group_times*                 time_file.h
@@ -28,6 +29,7 @@
 
 enum {
     DATA_DIR_VERSION = 2, // 1: without directory id
+    DATA_DIR_VERSION_JOURNAL = 3, // While its journal may have entries that the groups' logs lack.
     DATA_DIR_IDENTITY_BYTES = 64,
     DATA_DIR_PATH_BYTES = 64, // longest path of a group's directory or file, with its zero
 };
@@ -78,6 +80,9 @@ bool data_dir_is_no_data (const char *name);
 // Read the identity only, without lock (offline tools). Errors as above; not logged, *why (static
 // text) says what is wrong.
 int data_dir_read_identity (vfs_t *vfs, data_dir_identity_t *identity, const char **why);
+
+// Replace the identity file, durably and atomically.
+int data_dir_write_identity (vfs_t *vfs, const data_dir_identity_t *identity);
 
 // Encode an identity, and decode and verify one: DT_ERR_CORRUPT, DT_ERR_NEWER_FORMAT with *why.
 void data_dir_identity_encode (const data_dir_identity_t *identity,

@@ -65,7 +65,7 @@ int data_dir_identity_decode (const uint8_t *data, size_t bytes, data_dir_identi
         *why = "the identity file has an incorrect checksum";
         return DT_ERR_CORRUPT;
     }
-    if (bytes_get_u32 (data + 8) > DATA_DIR_VERSION) {
+    if (bytes_get_u32 (data + 8) > DATA_DIR_VERSION_JOURNAL) {
         *why = "the directory has a newer format version";
         return DT_ERR_NEWER_FORMAT;
     }

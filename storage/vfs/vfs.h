@@ -52,6 +52,8 @@ typedef struct {
     // When a slow read or write_sync last succeeded, on any thread and by the clock of fibers; 0: never.
     // This tells a busy disk from one that stands still. May be NULL.
     int64_t (*progress_ns) (vfs_t *self);
+    // A number that is the same for the directories of one file system. May be NULL.
+    uint64_t (*device) (vfs_t *self, const char *path);
 
     int (*close) (vfs_file_t *file); // the file is freed, whatever the result
     // The same, but the caller neither waits for its disk nor learns the result. NULL: not
@@ -102,6 +104,11 @@ static inline bool vfs_is_lost (vfs_t *self, const char *path, vfs_file_t *file)
 static inline int64_t vfs_progress_ns (vfs_t *self)
 {
     return self->ops->progress_ns ? self->ops->progress_ns (self) : 0;
+}
+
+static inline uint64_t vfs_device (vfs_t *self, const char *path)
+{
+    return self->ops->device ? self->ops->device (self, path) : 0;
 }
 
 #endif // VFS_H

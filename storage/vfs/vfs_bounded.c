@@ -478,6 +478,11 @@ static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
     return s_self (vfs)->inner->ops->free_bytes (s_self (vfs)->inner, path, bytes);
 }
 
+static uint64_t s_device (vfs_t *vfs, const char *path)
+{
+    return vfs_device (s_self (vfs)->inner, path);
+}
+
 static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
 {
     const int rc = s_begin (s_file (file));
@@ -505,6 +510,7 @@ static const vfs_ops_t s_ops = {
     .lock = s_lock,
     .free_bytes = s_free_bytes,
     .is_lost = s_is_lost,
+    .device = s_device,
     .progress_ns = s_progress_ns,
     .close = s_close,
     .read = s_read,

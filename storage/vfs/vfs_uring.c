@@ -491,6 +491,11 @@ static int s_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uin
                      "write and fdatasync");
 }
 
+static uint64_t s_device_of (vfs_t *vfs, const char *path)
+{
+    return s_device (s_self (vfs), path, strlen (path));
+}
+
 static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
 {
     (void) vfs;
@@ -509,6 +514,7 @@ static const vfs_ops_t s_ops = {
     .lock = s_lock,
     .free_bytes = s_free_bytes,
     .is_lost = s_is_lost,
+    .device = s_device_of,
     .close = s_close,
     .close_later = s_close_later,
     .read = s_read,

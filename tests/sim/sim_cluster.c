@@ -594,6 +594,7 @@ void sim_cluster_draw_options (sim_cluster_t *self, uint32_t members, dt_random_
         .snapshot_after_bytes = dt_random_between (swarm, 16, 256) * 1024,
         .open_files_max = self->seed % 5 == 0 ? 1 + (uint32_t) (self->seed / 5 % 8) : 0,
         .writes_gather = self->seed % 2 == 0,
+        .uses_journal = sim_seed_uses_journal (self->seed),
         .catch_up_rate = self->seed % 3 == 0 ? 256 * 1024 : 0,
         .replica_reads_min = self->seed % 2, // 1: whoever is read at all wants a lease
         .reserve_bytes = self->seed % 7 == 1 ? 256 * 1024 : 0,

@@ -42,6 +42,7 @@ enum {
 struct sim_node {
     sim_node_options_t options;
     vfs_sim_t *mount;              // of the disk
+    log_journal_t *journal;
     disk_reserve_t *reserve;       // NULL: none is kept
     raft_memory_t memory;          // of the states
     rules_board_t *rules;          // who may do what
@@ -78,6 +79,11 @@ static int s_open_data_dir (sim_node_t *self)
             .is_new = true,
         },
         &self->data_dir);
+    rc = rc ? rc
+            : log_journal_open (vfs_sim_vfs (self->mount), self->options.env,
+                                data_dir_identity (self->data_dir),
+                                self->options.uses_journal ? LOG_JOURNAL_ALWAYS : LOG_JOURNAL_NEVER,
+                                &self->journal);
     rc = rc ? rc
             : node_groups_load (&self->groups, vfs_sim_vfs (self->mount), self->options.env,
                                 &self->config, self->options.cluster_id);
@@ -372,6 +378,7 @@ static void s_start_node (sim_node_t *self)
         .lanes_count = lanes_count,
         .peer_port = self->peer_port,
         .reserve = self->reserve,
+        .journal = self->journal,
         .checks_files = self->options.checks_files,
         .memory = &self->memory,
         .needs = dtkv_room_needed,
@@ -671,6 +678,7 @@ static void s_wind_down (sim_node_t **self_p)
     for (size_t i = 0; i < LANES_MAX; i++) {
         vfs_bounded_destroy (&self->few[i]);
     }
+    log_journal_destroy (&self->journal);
     disk_reserve_destroy (&self->reserve);
     vfs_sim_unmount (&self->mount);
     free (self);

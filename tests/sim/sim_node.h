@@ -24,6 +24,12 @@ enum { SIM_NODE_GROUPS_MAX = 9, SIM_NODE_CLUSTER_ID = 77 };
 
 typedef struct sim_node sim_node_t;
 
+// Most seeds of campaigns, which count from the time. The seeds that are kept run as they were found.
+static inline bool sim_seed_uses_journal (uint64_t seed)
+{
+    return seed >= UINT64_C (1799400000000000) && seed % 11 > 2;
+}
+
 // Put a machine of one's own before the store's, to see what it is told and answers. Takes `inner`
 // over and returns the machine the node gets.
 typedef dt_machine_t *(sim_node_wrap_fn) (void *argument, dt_machine_t *inner);
@@ -59,6 +65,7 @@ typedef struct {
     sim_node_placement_t placement; //
     uint32_t segment_bytes;         // of the log
     uint64_t snapshot_after_bytes;  //
+    bool uses_journal;              // for all writes that may go there
     bool writes_gather;             // as if many groups wrote
     uint32_t replica_reads_min;     // see raft_core_options_t
     uint64_t catch_up_rate;         // to nodes that are behind; 0: as fast as it goes

@@ -615,6 +615,7 @@ static void s_init (s_world_t *self, dt_random_t *swarm)
         .snapshot_after_bytes = dt_random_between (swarm, 16, 256) * 1024,
         .open_files_max = self->seed % 5 == 0 ? 1 + (uint32_t) (self->seed / 5 % 8) : 0,
         .writes_gather = self->seed % 2 == 0,
+        .uses_journal = sim_seed_uses_journal (self->seed),
         .in_flight_max = dt_random_between (swarm, 4, 100),
         .store = store,
         .node_id = NODE_ID,

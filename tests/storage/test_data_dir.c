@@ -241,7 +241,7 @@ START_TEST (newer_format_is_refused_with_the_remedy)
 {
     uint8_t data[DATA_DIR_IDENTITY_BYTES];
     data_dir_identity_t identity = {
-        .cluster_id = 0xabc, .node_id = 2, .version = DATA_DIR_VERSION + 1, .id = 1};
+        .cluster_id = 0xabc, .node_id = 2, .version = DATA_DIR_VERSION_JOURNAL + 1, .id = 1};
     data_dir_identity_encode (&identity, data);
     s_put_identity (data);
     ck_assert_int_eq (s_open_as (0xabc, 2, true), DT_ERR_NEWER_FORMAT);

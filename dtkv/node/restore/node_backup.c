@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/dt_assert.h"
@@ -17,7 +18,7 @@
 #include "dtkv/node/node_machine.h"
 #include "raft/core/raft_core.h"
 #include "storage/log/log_segment.h"
-#include "storage/log/log_store.h"
+#include "storage/log/log_tail.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/hard_state.h"
 #include "storage/node/time_file.h"
@@ -325,12 +326,18 @@ static int s_load_newest (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
     return rc == DT_ERR_NOT_FOUND ? 0 : rc;
 }
 
-static int s_apply (node_backup_t *self, const log_batch_t *batch)
+// Apply the entries of a batch that the state does not have yet.
+static int s_apply (void *argument, const log_batch_t *batch, uint64_t first)
 {
+    node_backup_t *self = argument;
+    if (self->index >= first && self->index <= log_batch_last (batch) &&
+        log_batch_entry (batch, self->index)->term != self->term) {
+        return DT_ERR_NOT_FOUND; // The snapshot was about to replace this log.
+    }
     const dt_machine_ops_t *ops = self->machine->ops;
     dt_buffer_t reply = {0};
     int rc = 0;
-    for (uint32_t i = 0; i < batch->count && rc == 0; i++) {
+    for (uint64_t i = MAX (first, self->index + 1) - log_batch_first (batch); i < batch->count && rc == 0; i++) {
         dt_entry_t entry; // laid out as the log's, which raft_machine_actor.c asserts
         memcpy (&entry, &batch->entries[i], sizeof entry);
         dt_buffer_clear (&reply);
@@ -344,6 +351,7 @@ static int s_apply (node_backup_t *self, const log_batch_t *batch)
         self->wall_ms = entry.wall_ms;
     }
     dt_buffer_deinit (&reply);
+    node_backup_messages_collect (self);
     return rc;
 }
 
@@ -355,10 +363,7 @@ static int s_replay (node_backup_t *self, log_store_t *log)
     while (rc == 0 && self->index < log_store_last (log)) {
         log_batch_t *batch = NULL;
         rc = log_store_read (log, self->index + 1, log_store_last (log), READ_BYTES, &batch);
-        if (rc == 0) {
-            rc = s_apply (self, batch);
-            node_backup_messages_collect (self);
-        }
+        rc = rc ? rc : s_apply (self, batch, self->index + 1);
         log_batch_unref (&batch);
     }
     return rc;
@@ -449,8 +454,40 @@ static int s_check_repair (const node_backup_t *self, uint64_t repair_until, boo
     return DT_ERR_CORRUPT;
 }
 
+// The entries that the node had only in its journal. `log` may be NULL.
+static int s_replay_tail (node_backup_t *self, const log_tail_t *tail, const log_store_t *log,
+                          bool salvage, log_report_t *report, const dt_env_t *env)
+{
+    int rc = log ? log_tail_replay (tail, log, s_apply, self) : 0;
+    const bool has_lost = rc == DT_ERR_CORRUPT || report->lost_from > 0 || (tail && tail->is_damaged);
+    if (!has_lost || log_tail_last (tail) <= self->index) {
+        return rc;
+    }
+    report->lost_from = self->index + 1;
+    report->lost_until = MAX (report->lost_until, log_tail_last (tail));
+    if (!salvage) {
+        dt_log_error (env, s_part,
+                      "group %" PRIu32 ": the entries from %" PRIu64 " on cannot be read from the "
+                      "journal, and may have been acknowledged. Use the data directory of another "
+                      "member, or add --salvage to restore the group without them",
+                      self->group_id, report->lost_from);
+    }
+    return salvage ? 0 : DT_ERR_CORRUPT;
+}
+
+// If the identity file is lost, only the journal's directory can tell that there is one.
+static int s_read_tails (vfs_t *vfs, const dt_env_t *env, storage_identity_t owner, dt_by_id_t *tails)
+{
+    data_dir_identity_t identity = {.cluster_id = owner.cluster_id, .node_id = owner.node_id};
+    const char *why;
+    if (data_dir_read_identity (vfs, &identity, &why) != 0 && log_journal_exists (vfs)) {
+        identity.version = DATA_DIR_VERSION_JOURNAL;
+    }
+    return log_tails_read (vfs, env, &identity, tails);
+}
+
 static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
-                       storage_identity_t identity, bool salvage)
+                       storage_identity_t identity, const log_tail_t *tail, bool salvage)
 {
     char path[DATA_DIR_PATH_BYTES];
     hard_state_value_t hard_state = {0};
@@ -473,6 +510,7 @@ static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
                 .snapshot_term = self->term,
                 .durable_hint = hard_state.commit,
                 .salvage = salvage,
+                .may_catch_up = tail != NULL,
             },
             &log, &report);
     }
@@ -482,6 +520,10 @@ static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
     }
     if (rc == 0) {
         rc = s_replay (self, log);
+    }
+    if (rc == 0 || rc == DT_ERR_NOT_FOUND) {
+        const int tail_rc = s_replay_tail (self, tail, log, salvage, &report, env);
+        rc = tail_rc ? tail_rc : rc;
     }
     log_store_close (&log);
     if (rc == DT_ERR_NOT_FOUND && report.segments == 0 && report.lost_from == 0 &&
@@ -588,7 +630,10 @@ static int s_load_directory (node_backup_t *self, const node_config_t *config, u
     if (rc == DT_ERR_CORRUPT && salvage) {
         rc = 0; // the log may reach back to the first entry
     }
-    rc = rc ? rc : s_load_log (self, vfs, env, identity, salvage);
+    dt_by_id_t tails = {0};
+    rc = rc ? rc : s_read_tails (vfs, env, identity, &tails);
+    rc = rc ? rc : s_load_log (self, vfs, env, identity, dt_by_id_find (&tails, group_id), salvage);
+    dt_by_id_deinit (&tails, log_tail_destroy);
     if (rc == 0 && self->index < rejected.index) {
         dt_log (env, salvage ? DT_LOG_WARN : DT_LOG_ERROR, s_part,
                 "group %" PRIu32 ": entries %" PRIu64 " to %" PRIu64
