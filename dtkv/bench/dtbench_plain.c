@@ -91,7 +91,9 @@ static void s_send (plain_t *self, uint32_t number, uint64_t now_ns)
     place = msgpack_put_array (place, 5);
     place = msgpack_put_uint (place, slot->id);
     place = msgpack_put_uint (place, operations[slot->op]);
-    place = msgpack_put_uint (place, options->group + number % options->groups);
+    // With fewer requests in flight than groups, all groups still get their turn.
+    const uint64_t turn = options->groups > self->slot_count ? self->round : number;
+    place = msgpack_put_uint (place, options->group + turn % options->groups);
     place = msgpack_put_uint (place, options->timeout_ms);
     place = s_put_body (options, slot, path, path_bytes, place);
     dtbench_dealers_send (&self->dealers, number % self->dealers.count, start,

@@ -50,7 +50,8 @@ enum { LOG_JOURNAL_RECORD = 170, LOG_JOURNAL_WANTED };
 void log_journal_count_waiting (log_journal_t *self, int change, int64_t now_ns);
 
 // A group has flushed its own log, which took so long.
-void log_journal_note_flush (log_journal_t *self, actor_t *writer, int64_t taken_ns, int64_t now_ns);
+void log_journal_note_flush (log_journal_t *self, actor_t *writer, int64_t taken_ns,
+                             int64_t now_ns);
 
 // Whether a record would be welcome now.
 bool log_journal_is_inviting (const log_journal_t *self, int64_t now_ns);

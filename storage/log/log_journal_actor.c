@@ -18,7 +18,8 @@
 
 enum {
     SEGMENT_BYTES = 4 * 1024 * 1024,
-    BYTES_MAX = 256 * 1024 * 1024, // Only the tail of a group that has failed or stalled makes it so long.
+    BYTES_MAX =
+        256 * 1024 * 1024, // Only the tail of a group that has failed or stalled makes it so long.
 };
 
 typedef struct log_journal_actor {
@@ -26,15 +27,15 @@ typedef struct log_journal_actor {
     vfs_t *vfs;
     const disk_reserve_t *reserve;
     uint32_t segment_bytes;
-    log_store_t *store;                // NULL unless this run has created the journal.
-    actor_message_t *first, **end;     // The records that wait for a sync.
-    uint64_t needed;                   // What new records say of the first index that is needed.
-    uint64_t needed_durably;           // What the last durable one says.
-    int failure;                       // Since then, it takes no records.
-    bool is_dirty;                     // Records have come since the last flush began.
+    log_store_t *store;            // NULL unless this run has created the journal.
+    actor_message_t *first, **end; // The records that wait for a sync.
+    uint64_t needed;               // What new records say of the first index that is needed.
+    uint64_t needed_durably;       // What the last durable one says.
+    int failure;                   // Since then, it takes no records.
+    bool is_dirty;                 // Records have come since the last flush began.
     bool is_preparing;
-    unsigned fibers;                   // That flush or prepare.
-    fiber_condition_t *ended;          // Signalled when one of them ends.
+    unsigned fibers;          // That flush or prepare.
+    fiber_condition_t *ended; // Signalled when one of them ends.
     int64_t used_ns, review_ns;
 } s_actor_t;
 
@@ -171,7 +172,8 @@ static void s_create (s_actor_t *self)
         log_journal_turn_off (shared, fiber_now_ns () + PAUSE_NS);
         return;
     }
-    log_store_options_t options = log_journal_store_options (self->vfs, shared->env, &shared->identity);
+    log_store_options_t options =
+        log_journal_store_options (self->vfs, shared->env, &shared->identity);
     options.segment_bytes = self->segment_bytes;
     self->needed = self->needed_durably = 1;
     self->used_ns = fiber_now_ns ();

@@ -22,14 +22,14 @@ struct log_journal {
     actor_t *actor;
     struct log_journal_actor *own; // Owned: the rest of the actor's state.
 
-    _Atomic int waiting;           // Groups that wait for the disk.
-    _Atomic int64_t crowded_ns;    // Until then, they count as many.
+    _Atomic int waiting;               // Groups that wait for the disk.
+    _Atomic int64_t crowded_ns;        // Until then, they count as many.
     _Atomic log_journal_state_t state; // It changes under the lock.
 
     pthread_mutex_t lock; // For what follows.
     dt_by_id_t tails;
-    uint64_t generation;   // How often it has been turned off.
-    int64_t counted_ns;    // Since when slow flushes are counted; none are before.
+    uint64_t generation; // How often it has been turned off.
+    int64_t counted_ns;  // Since when slow flushes are counted; none are before.
     unsigned slow_flushes;
 };
 

@@ -133,8 +133,9 @@ void log_tail_add (log_tail_t *self, log_batch_t *record)
 uint64_t log_tail_last (const log_tail_t *self)
 {
     return self && self->is_damaged ? UINT64_MAX
-           : s_count (self) > 0 ? log_tail_record_head (log_tail_record (self, s_count (self) - 1)).last
-                                : 0;
+           : s_count (self) > 0
+               ? log_tail_record_head (log_tail_record (self, s_count (self) - 1)).last
+               : 0;
 }
 
 int log_tail_replay (const log_tail_t *self, const log_store_t *log, log_tail_fn *take,

@@ -62,9 +62,11 @@ void log_writer_erase (log_writer_t *self)
     int64_t *write = log_writer_begin_write (self);
     // What a repair has set aside may be the only copy of some entries, and goes when the repair ends.
     log_journal_t *journal = self->options.journal;
-    const int rc = begins            ? log_store_begin_erasure (self->store)
-                   : self->has_aside || (journal && !log_journal_purge (journal, &self->erasure.ticket)) ? DT_ERR_AGAIN
-                                     : log_store_end_erasure (self->store, self->erasure.id);
+    const int rc =
+        begins ? log_store_begin_erasure (self->store)
+        : self->has_aside || (journal && !log_journal_purge (journal, &self->erasure.ticket))
+            ? DT_ERR_AGAIN
+            : log_store_end_erasure (self->store, self->erasure.id);
     log_writer_end_write (self, write, rc);
     if (rc == DT_ERR_AGAIN || rc == DT_ERR_NO_SPACE) {
         self->erasure.due_ns = fiber_now_ns () + RETRY_NS;

@@ -61,7 +61,8 @@ void log_writer_share_append (log_writer_t *self, const log_writer_append_t *app
     for (uint64_t index = append->first; shares && index <= append->last; index++) {
         const log_entry_t *entry = log_batch_entry (append->batch, index);
         const size_t bytes = LOG_ENTRY_HEADER_BYTES + entry->payload_bytes;
-        shares = entry->type != LOG_ENTRY_CONFIG && sharing->entries.bytes + bytes <= RECORD_BYTES_MAX;
+        shares =
+            entry->type != LOG_ENTRY_CONFIG && sharing->entries.bytes + bytes <= RECORD_BYTES_MAX;
         if (shares) {
             (void) log_entry_encode (dt_buffer_reserve (&sharing->entries, bytes), entry);
             sharing->entries.bytes += bytes;

@@ -328,3 +328,9 @@ dt_schedule ("^e2e_(applications|lin|replicas)$" COST 100 BUSY) # these must rea
 
 # test_shards.py builds this itself. The target tells the linters how it is compiled.
 add_library (shard_node OBJECT EXCLUDE_FROM_ALL shard_node.c)
+
+set (journal ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_journal.py ${CMAKE_BINARY_DIR})
+add_test (NAME e2e_journal COMMAND ${journal} --except test_only_several_groups_on_a_slow_disk_use_it)
+add_test (NAME zones_journal COMMAND ${journal} test_only_several_groups_on_a_slow_disk_use_it)
+set_tests_properties (e2e_journal PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
+set_tests_properties (zones_journal PROPERTIES LABELS "e2e;zones" SKIP_RETURN_CODE 77)

@@ -1,8 +1,12 @@
 """What the released version does not know is refused while it runs on one member, and never makes replicas differ."""
 
+import json
+
 import release
 from clusters import lead, levels
+from helpers.console import Http
 from lib import Cluster, Workspace, check, check_equal, run, until
+from test_journal import GROUPS, contents, kill_under_load
 
 NEW = ("group", "set", "1", "sessions-max=500")  # It needs a level that the release lacks.
 
@@ -36,6 +40,37 @@ def test_new_entries_wait_for_the_last_released_node(workspace: Workspace) -> No
     old.start(wait=False)
     old.wait_log("cannot be read .*written by a newer version", old.log_start)
     cluster.ctl("put", "k", "1")
+
+
+def test_a_released_leader_serves_the_numbered_takes_of_a_new_node(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, console="tcp://127.0.0.1:*")
+    cluster.nodes[3].build = release.BUILD
+    cluster.start()
+    lead(cluster, 3)
+    cluster.ctl("topic", "add", "t")
+    http = Http(cluster.nodes[1])
+    for offset, wait_ms in enumerate((0, 5000)):
+        cluster.ctl("publish", "t", "job")
+        body = json.dumps({"do": "take", "wait_ms": wait_ms}).encode()
+        url = f"/v1/jobs/t/q?once=once/me&sequence={offset + 1}"
+        taken = http.ask("POST", url, body, {"Content-Type": "application/json"}).json()
+        check_equal([item["offset"] for item in taken["items"]], [offset])
+
+
+def test_the_release_refuses_a_journal_until_it_is_replayed(workspace: Workspace) -> None:
+    node = workspace.node(start=False, groups=f"1-{GROUPS}")
+    node.build = release.BUILD
+    node.start().stop()
+    node.build = workspace.build
+    kill_under_load(node.start(journal="always"))
+    node.build = release.BUILD
+    node.start(wait=False).wait_log("newer format version", node.log_start)
+    node.kill()
+    node.build = workspace.build
+    before = contents(node.start(journal="always"))
+    node.stop()
+    node.build = release.BUILD
+    check_equal(contents(node.start()), before)
 
 
 def test_an_upgraded_cluster_keeps_its_level_until_it_is_raised(workspace: Workspace) -> None:

@@ -228,6 +228,11 @@ foreach (fault IN LISTS faults)
                       --known=${fault} 2000 --preset all)
 endforeach ()
 
+# Most of these seeds use the journal (sim_node.h), as do those of campaigns.
+add_test (NAME dtsim_node_journal_sample COMMAND dtsim --preset node --from 1799400000000000 --seeds 15)
+add_test (NAME dtsim_cluster_journal_sample COMMAND dtsim --preset cluster --once --from 1799400000000000 --seeds 8)
+add_test (NAME dtsim_all_journal_many COMMAND dtsim --preset all --once --from 1799400000000000 --seeds 30)
+
 # These seeds have limited bandwidth (sim_cluster_faults.c).
 add_test (NAME dtsim_all_throttled_many COMMAND dtsim --preset all --once --from 68 --seeds 3)
 

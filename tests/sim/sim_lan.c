@@ -56,6 +56,7 @@ void sim_lan_init (sim_lan_t *self, uint64_t seed)
 {
     dt_assert (self->count <= SIM_NET_NODES_MAX);
     dt_random_init (&self->random, seed);
+    self->uses_journal = sim_seed_uses_journal (seed);
     self->backend = fiber_backend_sim_new (seed, true);
     self->net = sim_net_new (self->backend, seed);
     for (uint32_t id = 1; id <= self->count; id++) {
@@ -91,6 +92,7 @@ void sim_lan_start (sim_lan_node_t *node, sim_node_options_t *options)
     options->env = &node->env;
     options->backend = sim_clock_base (node->clock);
     options->disk = node->disk;
+    options->uses_journal = node->lan->uses_journal;
     options->node_id = node->id;
     options->endpoint = node->address.peer;
     node->node = sim_node_start (options);

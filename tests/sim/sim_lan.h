@@ -31,6 +31,7 @@ struct sim_lan {
     void *owner;                                                                      // For `log`.
     int64_t epoch_ms; // What wall clocks show when the world's time is 0.
 
+    bool uses_journal;
     dt_random_t random; // The nodes' entropy. The owner may draw from it too.
     fiber_backend_sim_t *backend;
     sim_net_t *net;

@@ -17,6 +17,13 @@ dt_test (test_log_flush SOURCES test_log_flush.c LINK dt_storage_testing)
 dt_test (test_log_random SOURCES test_log_random.c LINK dt_storage_testing)
 
 dt_test (test_log_writer SOURCES test_log_writer.c log_writer_world.c LINK dt_storage_actor dt_storage_sim)
+dt_test (test_log_journal SOURCES test_log_journal.c log_writer_world.c LINK dt_storage_actor dt_storage_sim)
+dt_plant (test_log_journal JOURNAL_ACK_BEFORE_SYNC JOURNAL_PAST_FLUSH JOURNAL_TRIMMED_EARLY JOURNAL_NOT_VOIDED
+          JOURNAL_UNDECLARED JOURNAL_DAMAGE_IGNORED)
+foreach (bug ack-before-sync past-flush trimmed-early not-voided undeclared damage-ignored)
+    add_test (NAME log_journal_planted_${bug} COMMAND test_log_journal)
+    set_tests_properties (log_journal_planted_${bug} PROPERTIES LABELS planted ENVIRONMENT DT_PLANTED=journal-${bug})
+endforeach ()
 dt_test (test_log_writer_repair SOURCES test_log_writer_repair.c log_writer_world.c LINK dt_storage_actor dt_storage_sim)
 dt_test (test_log_writer_stall SOURCES test_log_writer_stall.c log_writer_world.c LINK dt_storage_actor dt_storage_sim)
 

@@ -35,10 +35,10 @@ static void s_log (const dt_env_t *env, dt_log_level_t level, const char *line)
 static void s_delay (void *context, vfs_sim_op_t op, uint64_t bytes, int64_t stall_ns)
 {
     (void) context;
-    (void) bytes;
     (void) stall_ns;
     if (fiber_self () && writer_world.delay_ns[op] > 0) {
-        (void) fiber_sleep_until (fiber_now_ns () + writer_world.delay_ns[op]);
+        (void) fiber_sleep_until (fiber_now_ns () + writer_world.delay_ns[op] +
+                                  (int64_t) bytes * writer_world.byte_ns);
     }
 }
 
@@ -234,6 +234,23 @@ void writer_forget_notes (void)
     writer_world.count = 0;
 }
 
+// The journal needs a data directory.
+static void s_open_journal (vfs_t *vfs, bool is_new)
+{
+    data_dir_identity_t identity = {.cluster_id = 7, .node_id = 1, .version = DATA_DIR_VERSION, .id = 1};
+    const char *why;
+    if (is_new) {
+        ck_assert_int_eq (vfs->ops->mkdir (vfs, "groups"), 0);
+        ck_assert_int_eq (vfs->ops->mkdir (vfs, "groups/3"), 0);
+        ck_assert_int_eq (vfs->ops->sync_directory (vfs, "groups"), 0);
+        ck_assert_int_eq (data_dir_write_identity (vfs, &identity), 0);
+    }
+    ck_assert_int_eq (data_dir_read_identity (vfs, &identity, &why), 0);
+    ck_assert_int_eq (log_journal_open (vfs, &writer_world.env, &identity, LOG_JOURNAL_ALWAYS,
+                                        &writer_world.journal),
+                      0);
+}
+
 void writer_start_behind (bool is_new, uint64_t snapshot_index, uint64_t snapshot_term)
 {
     writer_forget_notes ();
@@ -241,6 +258,9 @@ void writer_start_behind (bool is_new, uint64_t snapshot_index, uint64_t snapsho
     vfs_t *vfs = vfs_sim_vfs (writer_world.mount);
     ck_assert_int_eq (vfs->ops->mkdir (vfs, "g"), 0);
     ck_assert_int_eq (vfs->ops->sync_directory (vfs, ""), 0);
+    if (writer_world.has_journal) {
+        s_open_journal (vfs, is_new);
+    }
     if (writer_world.shares_progress) {
         writer_world.bounded = vfs_bounded_new (vfs, 100);
         vfs_bounded_share_progress (writer_world.bounded, &writer_world.progress_ns, fiber_now_ns);
@@ -254,10 +274,14 @@ void writer_start_behind (bool is_new, uint64_t snapshot_index, uint64_t snapsho
     writer_world.system = actor_system_new (&writer_world.env);
     actor_host_t *host = actor_system_add_local (writer_world.system, writer_world.dispatcher);
     writer_world.owner = actor_new (host, &(actor_options_t){.name = "owner", .run = s_run_owner});
+    if (writer_world.journal) {
+        (void) log_journal_start (writer_world.journal, host, vfs, NULL, LOG_SEGMENT_BYTES_MIN);
+    }
     writer_world.writer = log_writer_new (host, &(log_writer_options_t){
                                                     .name = "log",
                                                     .vfs = vfs,
-                                                    .directory = "g",
+                                                    .directory = writer_world.journal ? "groups/3" : "g",
+                                                    .journal = writer_world.journal,
                                                     .identity = {7, 3, 1},
                                                     .segment_bytes = LOG_SEGMENT_BYTES_MIN,
                                                     .stall_ms = writer_world.stall_ms,
@@ -278,12 +302,19 @@ void writer_start_behind (bool is_new, uint64_t snapshot_index, uint64_t snapsho
 
 void writer_stop (void)
 {
+    fiber_group_t *first = actor_group (log_writer_actor (writer_world.writer));
+    for (int turns = 0; writer_world.journal && !fiber_group_finished (first); turns++) {
+        ck_assert_int_lt (turns, TURNS_MAX);
+        fiber_group_request_stop (first);
+        fiber_dispatcher_turn (writer_world.dispatcher, writer_now_ns (NULL) + MS);
+    }
     fiber_dispatcher_request_stop (writer_world.dispatcher);
     for (int turns = 0; fiber_dispatcher_turn (writer_world.dispatcher, FIBER_FOREVER); turns++) {
         ck_assert_int_lt (turns, TURNS_MAX);
     }
     actor_system_join (writer_world.system);
     log_writer_destroy (&writer_world.writer);
+    log_journal_destroy (&writer_world.journal);
     actor_system_destroy (&writer_world.system);
     fiber_dispatcher_destroy (&writer_world.dispatcher);
     vfs_bounded_destroy (&writer_world.bounded);
@@ -296,9 +327,9 @@ void writer_restart_behind (uint64_t snapshot_index, uint64_t snapshot_term)
     writer_start_behind (false, snapshot_index, snapshot_term);
 }
 
-void writer_init (uint64_t seed)
+static void s_init (uint64_t seed, bool has_journal)
 {
-    writer_world = (writer_world_t){.entropy = seed};
+    writer_world = (writer_world_t){.entropy = seed, .has_journal = has_journal};
     writer_world.env = (dt_env_t){
         .now_ns = writer_now_ns,
         .wall_ms = s_wall_ms,
@@ -310,6 +341,16 @@ void writer_init (uint64_t seed)
     writer_world.disk = vfs_sim_disk_new (seed, &writer_world.env);
     vfs_sim_set_buffered (writer_world.disk, false);
     writer_start_behind (true, 0, 0);
+}
+
+void writer_init (uint64_t seed)
+{
+    s_init (seed, false);
+}
+
+void writer_init_with_journal (uint64_t seed)
+{
+    s_init (seed, true);
 }
 
 void writer_setup (void)

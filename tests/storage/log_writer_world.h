@@ -43,6 +43,9 @@ typedef struct {
     vfs_bounded_t *bounded;
     _Atomic int64_t progress_ns;
     int64_t delay_ns[VFS_SIM_OPS]; // of the disk
+    int64_t byte_ns;               // A sync takes so much longer for each byte.
+    bool has_journal;
+    log_journal_t *journal;
     uint32_t stall_ms;             // option of the next start
     bool may_repair;               // of the next start
     int open_rc;                   // expected of it
@@ -80,6 +83,7 @@ void writer_start_behind (bool is_new, uint64_t snapshot_index, uint64_t snapsho
 void writer_stop (void);
 void writer_restart_behind (uint64_t snapshot_index, uint64_t snapshot_term);
 void writer_init (uint64_t seed);
+void writer_init_with_journal (uint64_t seed);
 void writer_setup (void);
 void writer_teardown (void);
 void writer_check_terms (const log_writer_run_t *wanted, size_t count);
