@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 )
+
+const maxDelay = 7 * 24 * time.Hour // of a job, as the nodes limit it
 
 // QueueSettings has the settings of a work queue. A zero field has the node's default.
 type QueueSettings struct {
@@ -36,14 +39,21 @@ type Job struct {
 	Record
 	Attempt int // from 1
 
-	batch     *batch
-	committed atomic.Bool
+	batch      *batch
+	cancel     context.CancelFunc // ends the handler's context
+	committing sync.Mutex
+	committed  atomic.Bool
 }
 
 // Commit acknowledges the job and applies the operations in Then, all or none, so they take effect
 // exactly once. It returns ErrJobLost if the worker no longer holds the job. Once the transaction
-// has succeeded, the handler's result is ignored.
+// has succeeded, the handler's result is ignored. It refuses Else: test for ErrConditionFailed instead.
 func (j *Job) Commit(ctx context.Context, txn Txn) (TxnResult, error) {
+	if len(txn.Else) > 0 {
+		return TxnResult{}, invalid("Job.Commit does not accept Else, which would run even if the job is lost")
+	}
+	j.committing.Lock()
+	defer j.committing.Unlock()
 	txn.Then = append([]Op{j.opAck(1)}, txn.Then...)
 	done, err := j.batch.worker.client.Commit(ctx, txn)
 	if done.Succeeded {
@@ -53,6 +63,16 @@ func (j *Job) Commit(ctx context.Context, txn Txn) (TxnResult, error) {
 		}
 	}
 	return done, err
+}
+
+// interrupt stops the handler of a job that may be lost. To an extension, a job's own
+// acknowledgement looks like a loss, so a Commit in progress decides.
+func (j *Job) interrupt() {
+	j.committing.Lock()
+	defer j.committing.Unlock()
+	if !j.committed.Load() {
+		j.cancel()
+	}
 }
 
 // opAck acknowledges count jobs from this one on.
@@ -75,11 +95,13 @@ func Reject(cause error) error {
 }
 
 // RetryAfter returns an error for a handler that fails the job, with this delay instead of the queue's backoff.
+// The delay is limited as in Snooze.
 func RetryAfter(delay time.Duration, cause error) error {
 	return &verdict{orReason(cause, "failed"), "fail", &delay}
 }
 
 // Snooze returns an error for a handler that hands the job out again after a delay. It costs no attempt.
+// A negative delay counts as 0, and one above 7 days as 7 days.
 func Snooze(delay time.Duration) error {
 	return &verdict{errors.New("snoozed"), "release", &delay}
 }
@@ -97,10 +119,10 @@ func (j *Job) settlement(err error) object {
 	errors.As(err, &v)
 	body := object{"do": v.do, "token": j.batch.token, "offset": j.Offset}
 	if v.do != "release" {
-		body["reason"] = fmt.Sprintf("%.1000s", err.Error())
+		body["reason"] = fmt.Sprintf("%.1000v", err)
 	}
 	if v.delay != nil {
-		body["delay_ms"] = milliseconds(*v.delay)
+		body["delay_ms"] = milliseconds(shorter(notNegative(*v.delay), maxDelay))
 	}
 	return body
 }

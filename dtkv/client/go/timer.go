@@ -8,8 +8,10 @@ import (
 // When says when a timer fires. Its zero value is invalid.
 type When struct{ fields object }
 
-// After fires once, after a delay.
-func After(delay time.Duration) When { return When{object{"delay_ms": milliseconds(delay)}} }
+// After fires once, after a delay. A negative delay counts as 0.
+func After(delay time.Duration) When {
+	return When{object{"delay_ms": milliseconds(notNegative(delay))}}
+}
 
 // At fires once, at a time. The zero time is invalid.
 func At(t time.Time) When {

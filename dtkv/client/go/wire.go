@@ -85,3 +85,10 @@ func shorter(a, b time.Duration) time.Duration {
 	}
 	return b
 }
+
+func notNegative(d time.Duration) time.Duration {
+	if d < 0 {
+		return 0
+	}
+	return d
+}

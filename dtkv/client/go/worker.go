@@ -28,7 +28,8 @@ type WorkOptions struct {
 }
 
 // A Handler processes a job. Returning nil acknowledges the job, and an error or a panic fails it.
-// ctx ends if the job is lost, if it times out, and at the end of a shutdown's grace period.
+// ctx ends if the job times out, if it is lost or its lease could not be extended in time, and at the end of
+// a shutdown's grace period. From then on, nil no longer acknowledges the job, because it may be unfinished.
 type Handler func(ctx context.Context, job *Job) error
 
 type worker struct {
@@ -38,29 +39,34 @@ type worker struct {
 	options WorkOptions
 	handler Handler
 
-	ctx     context.Context // ends with the grace period
-	slots   chan struct{}   // has an element for each running job
-	acks    chan *Job
-	batches sync.WaitGroup
+	ctx      context.Context // ends with the grace period
+	settling context.Context // ends a few seconds later
+	slots    chan struct{}   // has an element for each running job
+	acks     chan *Job
+	batches  sync.WaitGroup
 }
 
 // Work runs a handler for the jobs of a queue, and extends their leases meanwhile. The first worker creates the queue.
 //
 // When ctx ends, Work takes no more jobs, lets the running ones finish within the grace period, releases the
-// rest, and returns nil. It waits out an outage, and returns an error only if the cluster refuses to give it jobs.
+// rest, and returns nil, at most 5 seconds after the grace period. Until ctx ends, it waits out an outage, and
+// returns an error only if the cluster refuses to give it jobs or the client is closed.
 func (c *Client) Work(ctx context.Context, topic Path, queue string, options WorkOptions, handler Handler) error {
 	if options.Concurrency < 0 || options.JobTimeout < 0 || options.Grace < 0 || handler == nil {
 		return invalid("the worker has a negative option, or no handler")
 	}
 	ctx, stop := context.WithCancel(ctx)
-	jobCtx, abort := context.WithCancel(context.Background())
-	defer abort()
+	settling, giveUp := context.WithCancel(context.Background())
+	defer giveUp()
+	jobCtx, abort := context.WithCancel(settling)
 	go func() {
 		<-ctx.Done()
 		sleep(jobCtx, orDefault(options.Grace, 20*time.Second))
 		abort()
+		sleep(settling, closeTimeout)
+		giveUp()
 	}()
-	w := &worker{client: c, queue: topic.Child(queue), options: options, handler: handler, ctx: jobCtx}
+	w := &worker{client: c, queue: topic.Child(queue), options: options, handler: handler, ctx: jobCtx, settling: settling}
 	w.slots = make(chan struct{}, orDefault(options.Concurrency, 1))
 	w.acks = make(chan *Job, cap(w.slots))
 	go w.acknowledge()
@@ -93,6 +99,8 @@ func (w *worker) takeUntil(ctx context.Context) error {
 		}
 		mayBeDrained = w.options.Drain && len(jobs.Items) > 0
 		switch {
+		case err != nil && w.client.closed.Load():
+			return ErrClosed
 		case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 			w.client.logf("cannot take jobs from %s: %v", w.queue, err)
 		case err != nil:
@@ -139,7 +147,9 @@ func (w *worker) take(count int, wait bool) (jobs taken, err error) {
 }
 
 // run processes a job in its slot, and settles it.
-func (w *worker) run(ctx context.Context, job *Job) {
+func (w *worker) run(held context.Context, job *Job) {
+	defer job.cancel()
+	ctx := held
 	if w.options.JobTimeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, w.options.JobTimeout)
@@ -148,9 +158,13 @@ func (w *worker) run(ctx context.Context, job *Job) {
 	result, settled := make(chan error, 1), make(chan struct{})
 	defer close(settled)
 	go func() {
-		result <- w.handle(ctx, job)
-		<-settled
-		<-w.slots // A handler that ignores its context keeps its slot.
+		err := errors.New("the handler has called runtime.Goexit")
+		defer func() {
+			result <- err
+			<-settled
+			<-w.slots // A handler that ignores its context keeps its slot.
+		}()
+		err = w.handle(ctx, job)
 	}()
 	var err error
 	select {
@@ -162,8 +176,8 @@ func (w *worker) run(ctx context.Context, job *Job) {
 			err = fmt.Errorf("the handler has not returned: %w", ctx.Err())
 		}
 	}
-	if err != nil && w.ctx.Err() != nil && !errors.As(err, new(*verdict)) {
-		err = Snooze(0) // The shutdown is not the job's fault.
+	if err != nil && held.Err() != nil && !errors.As(err, new(*verdict)) {
+		err = Snooze(0) // A shutdown or an outage is not the job's fault.
 	}
 	w.settle(job, err)
 }
@@ -175,5 +189,8 @@ func (w *worker) handle(ctx context.Context, job *Job) (err error) {
 			err = fmt.Errorf("panic: %v", cause)
 		}
 	}()
-	return w.handler(ctx, job)
+	if err := w.handler(ctx, job); err != nil {
+		return err
+	}
+	return ctx.Err()
 }

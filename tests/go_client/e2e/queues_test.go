@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -63,7 +64,7 @@ func TestLostRepliesCostAWorkerNothing(t *testing.T) {
 
 func TestAHandlerSettlesItsJob(t *testing.T) {
 	client, topic := begin(t)
-	fill(t, client, topic, 6)
+	fill(t, client, topic, 7)
 	check(t, client.DeclareQueue(ctx, topic, "q", dongting.QueueSettings{Backoff: time.Millisecond}))
 	var snoozed atomic.Bool
 	options := dongting.WorkOptions{Concurrency: 6, Drain: true, JobTimeout: time.Second}
@@ -78,15 +79,16 @@ func TestAHandlerSettlesItsJob(t *testing.T) {
 			panic("a bug")
 		case job.Offset == 3:
 			<-ctx.Done()
-			return ctx.Err()
 		case job.Offset == 4:
 			return dongting.Reject(io.EOF)
+		case job.Offset == 5:
+			runtime.Goexit()
 		case !snoozed.Swap(true):
 			return dongting.Snooze(time.Millisecond)
 		}
 		return nil
 	}))
-	equal(t, figuresOf(t, topic), figures{Acknowledged: 5, Dead: 1, Failures: 5})
+	equal(t, figuresOf(t, topic), figures{Acknowledged: 6, Dead: 1, Failures: 6})
 }
 
 func TestAShutdownFinishesOrReleasesJobs(t *testing.T) {
@@ -108,7 +110,7 @@ func TestAShutdownFinishesOrReleasesJobs(t *testing.T) {
 			default:
 				<-stuck
 			}
-			return ctx.Err()
+			return nil
 		})
 	})
 	for i := 0; i < 3; i++ {
@@ -165,7 +167,7 @@ func TestPositionsGapsAndTimers(t *testing.T) {
 	equal(t, must(client.CancelTimer(ctx, topic, "yearly")), false)
 	check(t, client.SetTimer(ctx, topic, "now", dongting.At(time.Now()), dongting.Message{Value: []byte("a")}))
 	equal(t, string(must(reader.Next(ctx)).Value), "a")
-	check(t, client.PublishLater(ctx, topic, dongting.After(time.Millisecond), dongting.Message{Value: []byte("b")}))
+	check(t, client.PublishLater(ctx, topic, dongting.After(-time.Second), dongting.Message{Value: []byte("b")}))
 	equal(t, string(must(reader.Next(ctx)).Value), "b")
 
 	manage(t, "DELETE", "topics/"+topic.String(), "", nil)

@@ -92,10 +92,12 @@ func then(ops ...dongting.Op) dongting.Txn { return dongting.Txn{Then: ops} }
 type fate int
 
 const (
-	pass      fate = iota
-	loseReply      // The node gets the request, and the connection breaks.
-	refuse         // The connection breaks first.
-	ignore         // No response ever comes, as from a paused node.
+	pass        fate = iota
+	loseReply        // The node gets the request, and the connection breaks.
+	refuse           // The connection breaks first.
+	ignore           // No response ever comes, as from a paused node.
+	forbid           // The response is 403.
+	unavailable      // The response is 503.
 )
 
 // A proxy stands between a client and the node.
@@ -156,6 +158,10 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, in *http.Request) {
 	p.seen = append(p.seen, request)
 	f := p.rule(request)
 	p.mutex.Unlock()
+	if status, ok := map[fate]int{forbid: 403, unavailable: 503}[f]; ok {
+		w.WriteHeader(status)
+		return
+	}
 	if f == ignore {
 		<-in.Context().Done()
 	}
