@@ -74,7 +74,7 @@ func (x *exchange) progress() {
 func (c *Client) attempt(ctx context.Context, e *endpoint, r *request, body []byte) (reply *response, sent bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	x := &exchange{endpoint: e, wait: r.wait, rounds: r.attempts / len(c.endpoints), halfTime: c.config.Timeout / 2}
+	x := &exchange{endpoint: e, wait: r.wait + r.work, rounds: r.attempts / len(c.endpoints), halfTime: c.config.Timeout / 2}
 	if deadline, ok := ctx.Deadline(); ok {
 		x.halfTime = time.Until(deadline) / 2
 	}

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // A Code is the name of one of the store's result codes. Test for it with errors.Is.
 // A code without a constant can be written as Code("TOPIC_FULL").
 type Code string
 
-func (c Code) Error() string { return "dongting: " + string(c) }
+func (c Code) Error() string { return "dongting: " + orDefault(explanations[c], string(c)) }
 
 // The most common result codes.
 const (
@@ -30,6 +31,24 @@ const (
 	errSessionEnded Code = "SESSION_UNKNOWN"
 )
 
+// explanations has the texts of codes that the client returns itself, or that a node does not explain.
+var explanations = map[Code]string{
+	ErrClosed:       "the client is closed",
+	ErrLockLost:     "the lock has been lost",
+	"IS_TEMP_NODE":  "the key has a time to live; write it with PutTTL, or delete it first",
+	"NOT_TEMP_NODE": "the key is permanent; to give it a time to live, delete it and use PutTTL",
+}
+
+// inGoTerms replaces a node's advice for users of HTTP and dtctl.
+var inGoTerms = strings.NewReplacer(
+	"request it with a slash at the end", "use List or GetDocument",
+	"request it without a slash at the end", "use Get",
+	"so prune would", "so it would",
+	"give allow_empty", "use DeleteTree",
+	"apply --prune", "ReplaceDocument",
+	"in the file", "in the document",
+)
+
 // ErrResultsLost means that a write has taken effect, but that its results, such as a sum or
 // an offset, were in a lost response and the node has not kept them. Do not repeat the write.
 var ErrResultsLost = errors.New("dongting: the write has taken effect, but its results were lost")
@@ -42,11 +61,12 @@ type Error struct {
 	Detail string `json:"detail"`
 	Hint   string `json:"hint"`
 	Status int    `json:"-"` // the HTTP status
+	Path   Path   `json:"-"` // of the call, or of the failed part of a transaction; zero if unknown
 }
 
 func (e *Error) Error() string {
-	text := "dongting: " + e.Text
-	for _, more := range []string{e.Detail, e.Hint} {
+	text := "dongting"
+	for _, more := range []string{e.Path.String(), e.Text, e.Detail, e.Hint} {
 		if more != "" {
 			text += ": " + more
 		}

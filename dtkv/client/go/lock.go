@@ -83,7 +83,7 @@ func (c *Client) Leader(ctx context.Context, election Path) (value []byte, token
 			}
 		}
 	}
-	return nil, 0, ErrNotFound
+	return nil, 0, &Error{Code: ErrNotFound, Path: election, Text: "the lock has no holder"}
 }
 
 func (c *Client) contend(ctx context.Context, path Path, options LockOptions, queue bool) (*Lock, error) {
@@ -165,6 +165,7 @@ func (l *Lock) Held() bool {
 }
 
 // Guard returns the condition that makes a transaction fail if the lock has been lost.
+// Like any false condition, it gives ErrConditionFailed, not ErrLockLost.
 func (l *Lock) Guard() Cond { return IfLocked(l.path, l.token) }
 
 // Unlock cancels the lock's context and releases the lock. It returns ErrLockLost if the lock was

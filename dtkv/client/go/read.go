@@ -35,8 +35,8 @@ type View struct {
 	err    error
 }
 
-// At returns a view of the tree as it was at a time. Its reads fail with ErrCompacted
-// if the cluster does not keep that much of its past.
+// At returns a view of the tree as it was at a time. The resolution is one millisecond, so use AtIndex to tell
+// close writes apart. Its reads fail with ErrCompacted if the cluster does not keep that much of its past.
 func (c *Client) At(t time.Time) View {
 	if t.IsZero() {
 		return View{client: c, err: invalid("the time is zero")}
@@ -55,7 +55,7 @@ func (c *Client) AtIndex(index int64) View {
 func (v View) request(route string, path Path) *request {
 	r := newRequest("GET", route, path, nil)
 	if v.at != "" {
-		r.with("at", v.at).wait = time.Minute // The node may have to replay its log.
+		r.with("at", v.at).work = time.Minute // The node may have to replay its log.
 	}
 	if v.err != nil {
 		r.err = v.err

@@ -23,6 +23,7 @@ type request struct {
 	query  url.Values
 	body   any                   // sent as JSON, unless it is a []byte
 	wait   time.Duration         // how long the node may hold back its response
+	work   time.Duration         // how long it may be busy; unlike wait, this does not extend the timeout
 	stream func(io.Reader) error // reads the body of a successful response
 	err    error                 // an invalid argument
 	marker *marker               // numbers a write
@@ -80,16 +81,25 @@ type response struct {
 }
 
 // refusal returns the error in a response, and whether the request may have taken effect all the same.
-func (r *response) refusal() (refusal *Error, uncertain bool) {
+func (r *response) refusal(to *request) (refusal *Error, uncertain bool) {
 	var parsed struct {
 		Error
-		Outcome string
+		Outcome, Branch      string
+		Condition, Operation *int // positions in a transaction
 	}
 	if json.Unmarshal(r.body, &parsed) != nil || parsed.Code == "" { // from a proxy
 		text := fmt.Sprintf("HTTP status %d", r.status)
 		return &Error{Code: "ERROR", Text: text, Detail: fmt.Sprintf("%.200q", r.body), Status: r.status}, r.status >= 500
 	}
-	parsed.Status = r.status
+	parsed.Status, parsed.Path = r.status, to.path
+	parsed.Text, parsed.Detail = orDefault(explanations[parsed.Code], parsed.Text), inGoTerms.Replace(parsed.Detail)
+	part, position := orDefault(parsed.Branch, "then"), parsed.Operation
+	if parsed.Condition != nil {
+		part, position = "if", parsed.Condition
+	}
+	if txn, _ := to.body.(map[string][]object); position != nil && uint(*position) < uint(len(txn[part])) {
+		parsed.Path, _ = txn[part][*position]["path"].(Path)
+	}
 	return &parsed.Error, parsed.Outcome != "not done"
 }
 
@@ -133,7 +143,7 @@ func (c *Client) send(ctx context.Context, r *request) (*response, error) {
 		case err == nil && reply.status < 300:
 			return reply, nil
 		case err == nil:
-			refusal, unknown := reply.refusal()
+			refusal, unknown := reply.refusal(r)
 			sealed := reply.header.Get("Dongting-Sealed") != ""
 			uncertain = (uncertain || unknown) && !sealed
 			if !isTransient(reply.status) {

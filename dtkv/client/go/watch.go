@@ -95,11 +95,11 @@ func (w *Watcher) run(ctx context.Context, c *Client, path Path, initial bool) e
 			r.with("initial", "true")
 		}
 		r.attempts, r.wait = failures, 10*time.Second // the period of the node's keep-alives
-		r.stream = func(body io.Reader) error { return w.read(ctx, bufio.NewReader(body)) }
+		r.stream = func(body io.Reader) error { return w.read(ctx, r, bufio.NewReader(body)) }
 		at := c.current.Load()
 		reply, _, err := c.attempt(ctx, c.endpoints[at], r, nil)
 		if err == nil {
-			err, _ = reply.refusal()
+			err, _ = reply.refusal(r)
 		}
 		var refusal *Error
 		if ctx.Err() != nil {
@@ -127,7 +127,7 @@ func (w *Watcher) run(ctx context.Context, c *Client, path Path, initial bool) e
 }
 
 // read delivers the events of one connection. A state is delivered only when it is complete.
-func (w *Watcher) read(ctx context.Context, stream *bufio.Reader) error {
+func (w *Watcher) read(ctx context.Context, r *request, stream *bufio.Reader) error {
 	var event Event
 	for {
 		kind, id, data, err := readEvent(stream)
@@ -135,7 +135,7 @@ func (w *Watcher) read(ctx context.Context, stream *bufio.Reader) error {
 			return err
 		}
 		if kind == "away" || kind == "ended" {
-			refusal, _ := (&response{body: data}).refusal()
+			refusal, _ := (&response{body: data}).refusal(r)
 			if kind == "away" { // Another node may be able to serve the watch.
 				refusal.Status = http.StatusServiceUnavailable
 			}

@@ -19,7 +19,10 @@ func (b blob) MarshalJSON() ([]byte, error) {
 	case b == nil:
 		return []byte("null"), nil
 	case utf8.Valid(b):
-		return json.Marshal(string(b))
+		const overhead = len(`{"base64":""}`)
+		if text, err := json.Marshal(string(b)); len(text) <= len(b)*4/3+overhead { // An escape takes up to 6 bytes.
+			return text, err
+		}
 	}
 	return json.Marshal(object{"base64": []byte(b)})
 }

@@ -1,8 +1,11 @@
 package dongting
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"time"
+	"unicode/utf8"
 )
 
 // Put stores a value, and creates missing parent directories.
@@ -47,12 +50,28 @@ func (c *Client) Increment(ctx context.Context, path Path, by int64) (int64, err
 }
 
 // PutDocument stores what json.Marshal makes of value as keys in a directory, in one atomic write.
-// Other keys of the directory stay.
+// Other keys of the directory stay. It refuses a string that is not valid UTF-8.
 func (c *Client) PutDocument(ctx context.Context, dir Path, value any) error {
-	return c.write(ctx, newRequest("PUT", "documents", dir, value), nil)
+	return c.write(ctx, documentRequest(dir, value), nil)
 }
 
 // ReplaceDocument is like PutDocument, but removes the other keys. It refuses an empty document.
 func (c *Client) ReplaceDocument(ctx context.Context, dir Path, value any) error {
-	return c.write(ctx, newRequest("PUT", "documents", dir, value).with("prune", "true"), nil)
+	return c.write(ctx, documentRequest(dir, value).with("prune", "true"), nil)
+}
+
+func documentRequest(dir Path, value any) *request {
+	body, err := json.Marshal(value)
+	r := newRequest("PUT", "documents", dir, json.RawMessage(body))
+	// Marshal writes this escape for a byte that is not UTF-8, but not for the character U+FFFD itself.
+	isAltered := bytes.Contains(bytes.ReplaceAll(body, []byte(`\\`), nil), []byte(`\ufffd`))
+	switch {
+	case err != nil:
+		r.err = invalid("cannot encode the document for %s: %v", dir, err)
+	case string(body) == "null":
+		r.err = invalid("the document for %s is nil", dir)
+	case isAltered || !utf8.Valid(body):
+		r.err = invalid("the document for %s has a string that is not UTF-8; use []byte for it", dir)
+	}
+	return r
 }
