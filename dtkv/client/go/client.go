@@ -92,6 +92,7 @@ func New(config Config) (*Client, error) {
 
 // Close releases the client's locks, and ends its calls, watches and workers with ErrClosed.
 // It waits for the cluster for a few seconds at most. After that, the locks expire by themselves.
+// It does not wait for handlers, whose jobs run again. To shut a worker down, end its context first.
 func (c *Client) Close() {
 	var closing sync.WaitGroup
 	for _, s := range c.sessions.shutDown() {
@@ -101,6 +102,7 @@ func (c *Client) Close() {
 			s.close()
 		}(s)
 	}
+	c.removeMarkers()
 	closing.Wait()
 	c.closed.Store(true)
 	c.transport.CloseIdleConnections()

@@ -12,13 +12,18 @@ import (
 	"time"
 )
 
-const markerTTL = time.Hour
+const (
+	markerTTL      = time.Hour
+	removalTimeout = time.Second
+	maxRemovals    = 256 // in one transaction
+)
 
 // A marker is a key in which the node records the number and outcome of a write.
 // It serves one write at a time.
 type marker struct {
 	path     Path
 	sequence int64
+	tainted  bool // A copy of a request may still arrive, so the marker must stay until it expires.
 }
 
 func (m *marker) parameters() string {
@@ -87,9 +92,34 @@ func (c *Client) write(ctx context.Context, r *request, result any) (err error) 
 	defer pool.Unlock()
 	pool.idle = append(pool.idle, r.marker)
 	var refusal *Error
-	if errors.As(err, &refusal) && refusal.Status == http.StatusForbidden && strings.Contains(refusal.Detail, r.marker.path.Name()) {
+	isRefusal := errors.As(err, &refusal)
+	r.marker.tainted = r.marker.tainted || r.attempts > 1 || (err != nil && !isRefusal)
+	if isRefusal && refusal.Status == http.StatusForbidden && strings.Contains(refusal.Detail, r.marker.path.Name()) {
 		refusal.Hint = fmt.Sprintf("the client keeps its markers in %[1]s; run `dtctl access grant PRINCIPAL all %[1]s`, "+
 			"or set Config.Markers to a directory that you may read and write", pool.place)
 	}
 	return err
+}
+
+// removeMarkers makes one attempt to remove the idle markers that protect nothing. The others expire.
+func (c *Client) removeMarkers() {
+	var removals []Op
+	c.markers.Lock()
+	for _, m := range c.markers.idle {
+		if !m.tainted {
+			removals = append(removals, OpDeleteIfExists(m.path))
+		}
+	}
+	c.markers.idle = nil
+	c.markers.Unlock()
+
+	ctx, cancel := context.WithTimeout(context.Background(), removalTimeout)
+	defer cancel()
+	for len(removals) > 0 {
+		count := (len(removals)-1)%maxRemovals + 1
+		r := Txn{Then: removals[:count]}.request()
+		body, _ := r.encode()
+		_, _, _ = c.attempt(ctx, c.endpoints[c.current.Load()], r, body)
+		removals = removals[count:]
+	}
 }

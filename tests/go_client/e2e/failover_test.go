@@ -102,3 +102,24 @@ func TestASlowWriteIsNotRepeatedAndDelaysNoOther(t *testing.T) {
 	check(t, client.Put(ctx, home.Child("quick"), nil))
 	equal(t, len(p.requests("/slow")), 1)
 }
+
+func TestCloseRemovesOnlyMarkersThatProtectNothing(t *testing.T) {
+	direct, home := begin(t)
+	for name, f := range map[string]fate{"answered": pass, "repeated": loseReply, "given up": ignore} {
+		p, markers := newProxy(t), home.Child(name)
+		client := must(dongting.New(dongting.Config{Endpoints: []string{p.URL}, Markers: markers}))
+		waiting, giveUp := context.WithCancel(ctx)
+		next := f
+		p.set(func(string) (current fate) {
+			if current, next = next, pass; current == ignore {
+				giveUp()
+			}
+			return current
+		})
+		equal(t, client.Put(waiting, home.Child("key"), nil) != nil, f == ignore)
+		giveUp()
+		check(t, client.Put(ctx, home.Child("key"), nil))
+		client.Close()
+		equal(t, len(must(direct.List(ctx, markers))) == 0, f == pass)
+	}
+}
