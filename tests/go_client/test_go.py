@@ -102,8 +102,12 @@ def test_go_tests(workspace: lib.Workspace) -> None:
 
 
 def test_a_team_over_tls(workspace: lib.Workspace) -> None:
-    _, env = guarded_node(workspace)
-    go("test", "-count=1", "-vet=off", "-run=TestTeam", "./e2e", cwd=HERE, **env)
+    guarded, env = guarded_node(workspace)
+    tests = os.path.join(workspace.path, "tests")
+    go("test", "-c", "-vet=off", "-o", tests, "./e2e")
+    lib.run([tests, "-test.run=TestTeam$"], env=env)
+    env["DONGTING_BRIEF_TOKEN"] = guarded.admin("token", "new", "shop", "--ttl", "3s").text.strip()
+    lib.run([tests, "-test.run=TestTeamReplacesItsToken"], env=env)
 
 
 def test_the_manual_in_a_module_outside_the_checkout(workspace: lib.Workspace) -> None:

@@ -111,8 +111,8 @@ func (c *Client) roundTrip(ctx context.Context, x *exchange, r *request, body []
 	if _, isRaw := r.body.([]byte); !isRaw && r.body != nil {
 		out.Header.Set("Content-Type", "application/json")
 	}
-	if c.config.Token != "" {
-		out.Header.Set("Authorization", "Bearer "+c.config.Token)
+	if r.token = c.token.Load().(string); r.token != "" {
+		out.Header.Set("Authorization", "Bearer "+r.token)
 	}
 	in, err := c.transport.RoundTrip(out)
 	if err != nil {

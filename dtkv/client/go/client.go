@@ -7,6 +7,7 @@ package dongting
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"log"
 	"net/http"
 	"net/url"
@@ -22,6 +23,9 @@ type Config struct {
 	Endpoints []string
 	// Token is a token from `dtctl token new`.
 	Token string
+	// CurrentToken replaces Token in a program that outlives its tokens. The client calls it in New, and when a node
+	// refuses the token. It must return quickly, be safe for concurrent use, and keep to one principal.
+	CurrentToken func() (string, error)
 	// TLS configures HTTPS. The default trusts the system's certificate authorities.
 	TLS *tls.Config
 	// Timeout limits a call whose context has no deadline. The default is 30 seconds.
@@ -41,6 +45,7 @@ type Client struct {
 	transport *http.Transport
 	endpoints []*endpoint
 	current   atomic.Int32 // the endpoint that gets the next request
+	token     atomic.Value // a string
 	closed    atomic.Bool
 	markers   markerPool
 	sessions  sessionPool
@@ -58,10 +63,6 @@ func New(config Config) (*Client, error) {
 		if err := config.Markers.check(); err != nil {
 			return nil, err
 		}
-	}
-	config.Token = strings.TrimSpace(config.Token)
-	if strings.ContainsAny(config.Token, "\r\n") {
-		return nil, invalid("Config.Token has more than one line")
 	}
 	config.Timeout = orDefault(config.Timeout, 30*time.Second)
 	config.Logger = orDefault(config.Logger, log.Default())
@@ -87,7 +88,38 @@ func New(config Config) (*Client, error) {
 		}
 		c.endpoints = append(c.endpoints, &endpoint{url: strings.TrimSuffix(text, "/") + "/v1/", number: int32(i)})
 	}
+	if err := c.loadToken(); err != nil {
+		return nil, err
+	}
 	return c, nil
+}
+
+func (c *Client) loadToken() (err error) {
+	token := c.config.Token
+	if c.config.CurrentToken != nil {
+		if token, err = c.config.CurrentToken(); err != nil {
+			return fmt.Errorf("dongting: Config.CurrentToken: %w", err)
+		}
+	}
+	if token = strings.TrimSpace(token); strings.ContainsAny(token, "\r\n") {
+		return invalid("the token has more than one line")
+	}
+	c.token.Store(token)
+	return nil
+}
+
+// hasNewToken says whether a refusal was for the request's token, and there is another one to try.
+func (c *Client) hasNewToken(r *request, refusal *Error) bool {
+	endsWatch := refusal.Status == 0 && refusal.Code == ErrDenied
+	if refusal.Status != http.StatusUnauthorized && !endsWatch {
+		return false
+	}
+	if c.token.Load() == r.token {
+		if err := c.loadToken(); err != nil {
+			refusal.Hint = err.Error()
+		}
+	}
+	return c.token.Load() != r.token
 }
 
 // Close releases the client's locks, and ends its calls, watches and workers with ErrClosed.

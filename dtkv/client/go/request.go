@@ -29,6 +29,7 @@ type request struct {
 	marker *marker               // numbers a write
 
 	attempts int
+	token    string // of the last attempt
 }
 
 // newRequest makes a request for a path below the root.
@@ -146,7 +147,7 @@ func (c *Client) send(ctx context.Context, r *request) (*response, error) {
 			refusal, unknown := reply.refusal(r)
 			sealed := reply.header.Get("Dongting-Sealed") != ""
 			uncertain = (uncertain || unknown) && !sealed
-			if !isTransient(reply.status) {
+			if !isTransient(reply.status) && !c.hasNewToken(r, refusal) {
 				return fail(refusal)
 			}
 			if sealed && r.marker != nil {

@@ -104,7 +104,7 @@ func (w *Watcher) run(ctx context.Context, c *Client, path Path, initial bool) e
 		var refusal *Error
 		if ctx.Err() != nil {
 			return ctx.Err()
-		} else if errors.As(err, &refusal) && !isTransient(refusal.Status) {
+		} else if errors.As(err, &refusal) && !isTransient(refusal.Status) && !c.hasNewToken(r, refusal) {
 			return err
 		} else if isUntrusted(err) && !w.hasStarted() && failures >= len(c.endpoints)-1 {
 			return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"dongting"
@@ -17,8 +18,7 @@ func TestTeam(t *testing.T) {
 	if token == "" {
 		t.Skip("it needs a node with access rules")
 	}
-	trusted := &tls.Config{RootCAs: x509.NewCertPool()}
-	trusted.RootCAs.AppendCertsFromPEM(must(os.ReadFile(os.Getenv("DONGTING_CA"))))
+	trusted := trustedAuthority()
 	open := func(config dongting.Config) *dongting.Client {
 		config.Endpoints = []string{nodeURL}
 		client := must(dongting.New(config))
@@ -51,4 +51,34 @@ func TestTeam(t *testing.T) {
 	expect(t, open(dongting.Config{TLS: trusted}).Put(ctx, key, nil), dongting.ErrDenied)
 	err = open(dongting.Config{Token: token}).Put(ctx, key, nil)
 	equal(t, errors.As(err, new(x509.UnknownAuthorityError)), true)
+}
+
+// TestTeamReplacesItsToken begins with a token that expires within seconds.
+func TestTeamReplacesItsToken(t *testing.T) {
+	var token atomic.Value
+	if token.Store(os.Getenv("DONGTING_BRIEF_TOKEN")); token.Load() == "" {
+		t.Skip("it needs a node with access rules")
+	}
+	open := func(config dongting.Config) *dongting.Client {
+		config.Endpoints, config.TLS = []string{nodeURL}, trustedAuthority()
+		client := must(dongting.New(config))
+		t.Cleanup(client.Close)
+		return client
+	}
+	renewing := dongting.Config{CurrentToken: func() (string, error) { return token.Load().(string), nil }}
+	fixed, watching, writing := open(dongting.Config{Token: token.Load().(string)}), open(renewing), open(renewing)
+	key := dongting.NewPath("teams", "shop", "renewed")
+	ending, lasting := must(fixed.Watch(ctx, key, dongting.WatchOptions{})), must(watching.Watch(ctx, key, dongting.WatchOptions{}))
+	token.Store(os.Getenv("DONGTING_TOKEN"))
+	receive(t, ending.Events())
+	expect(t, ending.Err(), dongting.ErrDenied)
+
+	equal(t, must(writing.Increment(ctx, key, 1)), 1)
+	equal(t, len(receive(t, lasting.Events()).Changes), 1)
+}
+
+func trustedAuthority() *tls.Config {
+	trusted := &tls.Config{RootCAs: x509.NewCertPool()}
+	trusted.RootCAs.AppendCertsFromPEM(must(os.ReadFile(os.Getenv("DONGTING_CA"))))
+	return trusted
 }
