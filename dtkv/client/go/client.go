@@ -88,13 +88,14 @@ func New(config Config) (*Client, error) {
 		}
 		c.endpoints = append(c.endpoints, &endpoint{url: strings.TrimSuffix(text, "/") + "/v1/", number: int32(i)})
 	}
-	if err := c.loadToken(); err != nil {
+	if err := c.replaceToken(nil); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-func (c *Client) loadToken() (err error) {
+// replaceToken gets the current token, and uses it unless the old one has been replaced meanwhile.
+func (c *Client) replaceToken(old any) (err error) {
 	token := c.config.Token
 	if c.config.CurrentToken != nil {
 		if token, err = c.config.CurrentToken(); err != nil {
@@ -104,7 +105,7 @@ func (c *Client) loadToken() (err error) {
 	if token = strings.TrimSpace(token); strings.ContainsAny(token, "\r\n") {
 		return invalid("the token has more than one line")
 	}
-	c.token.Store(token)
+	c.token.CompareAndSwap(old, token)
 	return nil
 }
 
@@ -115,7 +116,7 @@ func (c *Client) hasNewToken(r *request, refusal *Error) bool {
 		return false
 	}
 	if c.token.Load() == r.token {
-		if err := c.loadToken(); err != nil {
+		if err := c.replaceToken(r.token); err != nil {
 			refusal.Hint = err.Error()
 		}
 	}

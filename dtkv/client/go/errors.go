@@ -61,7 +61,7 @@ type Error struct {
 	Detail string `json:"detail"`
 	Hint   string `json:"hint"`
 	Status int    `json:"-"` // the HTTP status
-	Path   Path   `json:"-"` // of the call, or of the failed part of a transaction; zero if unknown
+	Path   Path   `json:"-"` // of the call, or of the failed operation of a transaction; zero if unknown
 }
 
 func (e *Error) Error() string {

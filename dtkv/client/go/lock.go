@@ -83,7 +83,7 @@ func (c *Client) Leader(ctx context.Context, election Path) (value []byte, token
 			}
 		}
 	}
-	return nil, 0, &Error{Code: ErrNotFound, Path: election, Text: "the lock has no holder"}
+	return nil, 0, &Error{Code: ErrNotFound, Path: election, Text: "not found", Detail: "the lock has no holder"}
 }
 
 func (c *Client) contend(ctx context.Context, path Path, options LockOptions, queue bool) (*Lock, error) {

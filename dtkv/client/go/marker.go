@@ -12,11 +12,7 @@ import (
 	"time"
 )
 
-const (
-	markerTTL      = time.Hour
-	removalTimeout = time.Second
-	maxRemovals    = 256 // in one transaction
-)
+const markerTTL = time.Hour
 
 // A marker is a key in which the node records the number and outcome of a write.
 // It serves one write at a time.
@@ -101,7 +97,7 @@ func (c *Client) write(ctx context.Context, r *request, result any) (err error) 
 	return err
 }
 
-// removeMarkers makes one attempt to remove the idle markers that protect nothing. The others expire.
+// removeMarkers makes one brief attempt to remove the idle markers that protect nothing. The others expire.
 func (c *Client) removeMarkers() {
 	var removals []Op
 	c.markers.Lock()
@@ -113,13 +109,10 @@ func (c *Client) removeMarkers() {
 	c.markers.idle = nil
 	c.markers.Unlock()
 
-	ctx, cancel := context.WithTimeout(context.Background(), removalTimeout)
-	defer cancel()
-	for len(removals) > 0 {
-		count := (len(removals)-1)%maxRemovals + 1
-		r := Txn{Then: removals[:count]}.request()
-		body, _ := r.encode()
+	r := Txn{Then: removals}.request()
+	if body, err := r.encode(); err == nil && len(removals) > 0 {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
 		_, _, _ = c.attempt(ctx, c.endpoints[c.current.Load()], r, body)
-		removals = removals[count:]
 	}
 }

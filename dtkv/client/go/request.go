@@ -85,8 +85,8 @@ type response struct {
 func (r *response) refusal(to *request) (refusal *Error, uncertain bool) {
 	var parsed struct {
 		Error
-		Outcome, Branch      string
-		Condition, Operation *int // positions in a transaction
+		Outcome, Branch string
+		Operation       *uint // its position in a transaction
 	}
 	if json.Unmarshal(r.body, &parsed) != nil || parsed.Code == "" { // from a proxy
 		text := fmt.Sprintf("HTTP status %d", r.status)
@@ -94,12 +94,9 @@ func (r *response) refusal(to *request) (refusal *Error, uncertain bool) {
 	}
 	parsed.Status, parsed.Path = r.status, to.path
 	parsed.Text, parsed.Detail = orDefault(explanations[parsed.Code], parsed.Text), inGoTerms.Replace(parsed.Detail)
-	part, position := orDefault(parsed.Branch, "then"), parsed.Operation
-	if parsed.Condition != nil {
-		part, position = "if", parsed.Condition
-	}
-	if txn, _ := to.body.(map[string][]object); position != nil && uint(*position) < uint(len(txn[part])) {
-		parsed.Path, _ = txn[part][*position]["path"].(Path)
+	txn, _ := to.body.(map[string][]object)
+	if ops, at := txn[orDefault(parsed.Branch, "then")], parsed.Operation; at != nil && *at < uint(len(ops)) {
+		parsed.Path, _ = ops[*at]["path"].(Path)
 	}
 	return &parsed.Error, parsed.Outcome != "not done"
 }

@@ -16,15 +16,13 @@ func TestErrorsExplainThemselvesInGoTerms(t *testing.T) {
 	check(t, client.Put(ctx, key, nil))
 	check(t, client.PutTTL(ctx, temporary, nil, time.Minute))
 	check(t, client.PutDocument(ctx, document, json.RawMessage(`{"k": {"a": 1}}`)))
-	_, _, noLeader := client.Leader(ctx, missing)
-	guarded := dongting.Txn{If: []dongting.Cond{dongting.IfExists(key), dongting.IfLocked(missing, 1)}}
+	_, _, noLeader := client.Leader(ctx, home.Child("leader"))
 	closed := connect(t, nodeURL)
 	closed.Close()
 	for wanted, err := range map[string]error{
 		"missing: not found":             errorOf(client.Get(ctx, missing)),
 		".missing: not found":            errorOf(client.Commit(ctx, then(dongting.OpGet(key), dongting.OpDelete(missing)))),
-		"missing: the condition":         errorOf(client.Commit(ctx, guarded)),
-		"missing: the lock has no":       noLeader,
+		"leader: not found":              noLeader,
 		"use List":                       errorOf(client.Get(ctx, home)),
 		"use Get":                        errorOf(client.List(ctx, key)),
 		"is nil":                         client.ReplaceDocument(ctx, document, nil),
