@@ -40,8 +40,14 @@ type endpoint struct {
 	url       string
 	number    int32
 	heard     moment
+	silenced  moment // when it was last found silent
 	probing   atomic.Bool
 	uploading atomic.Int64 // the bytes of unanswered requests, behind which a probe may have to wait
+}
+
+// isSilent says whether the node was found silent a short time ago, and has said nothing since.
+func (e *endpoint) isSilent() bool {
+	return e.silenced.sinceStartup.Load() > e.heard.sinceStartup.Load() && e.silenced.age() < silenceLimit
 }
 
 // An exchange is one attempt in progress. It reads the response's body, and notes the progress.
@@ -97,6 +103,7 @@ func (c *Client) attempt(ctx context.Context, e *endpoint, r *request, body []by
 	reply, err = c.roundTrip(httptrace.WithClientTrace(ctx, trace), x, r, body)
 	if err != nil && x.abandoned.Load() {
 		err = errSilent
+		e.silenced.set(time.Now())
 	} else if err != nil && ctx.Err() != nil && e.heard.age() >= probeAfter && !c.closed.Load() {
 		go c.probe(e, nodeLimit) // Otherwise calls with short deadlines would stay with a paused node.
 	}
@@ -153,6 +160,7 @@ func (c *Client) probe(e *endpoint, limit time.Duration) {
 	defer e.probing.Store(false)
 	verdict := time.AfterFunc(nodeLimit-probeAfter, func() {
 		if e.heard.age() >= nodeLimit {
+			e.silenced.set(time.Now())
 			c.leave(e.number)
 		}
 	})

@@ -186,8 +186,19 @@ func (c *Client) persist(ctx context.Context, r *request, result any) error {
 }
 
 // leave moves all requests to the next endpoint, unless another request has done so already.
+// It skips silent nodes: the others fail briefly when a silent node was their leader, and returning
+// to that node would stall all requests again.
 func (c *Client) leave(at int32) {
-	c.current.CompareAndSwap(at, (at+1)%int32(len(c.endpoints)))
+	count := int32(len(c.endpoints))
+	for step := int32(1); step <= count && c.current.Load() == at; step++ {
+		e := c.endpoints[(at+step)%count]
+		if !e.isSilent() {
+			c.current.CompareAndSwap(at, e.number)
+			return
+		}
+		go c.probe(e, nodeLimit)
+	}
+	c.current.CompareAndSwap(at, (at+1)%count)
 }
 
 // backoff is the pause after so many rounds over all endpoints.

@@ -123,3 +123,23 @@ func TestCloseRemovesOnlyMarkersThatProtectNothing(t *testing.T) {
 		equal(t, len(must(direct.List(ctx, markers))) == 0, f == pass)
 	}
 }
+
+func TestAPausedNodeIsSkippedUntilItAnswers(t *testing.T) {
+	_, home := begin(t)
+	paused, other, failures := newProxy(t), newProxy(t), 0
+	client := must(dongting.New(dongting.Config{Endpoints: []string{paused.URL, other.URL}, Markers: home.Child("once")}))
+	defer client.Close()
+	paused.always(ignore)
+	other.set(func(string) fate {
+		if failures++; failures <= 2 {
+			return unavailable
+		}
+		return pass
+	})
+	check(t, client.Put(ctx, home.Child("key"), nil))
+	equal(t, len(paused.requests("PUT")), 1)
+
+	paused.always(pass)
+	other.always(refuse)
+	check(t, client.Put(ctx, home.Child("key"), nil))
+}
