@@ -19,6 +19,7 @@ const markerTTL = time.Hour
 type marker struct {
 	path     Path
 	sequence int64
+	tainted  bool // A copy of a request may still arrive, so the marker must stay until it expires.
 }
 
 func (m *marker) parameters() string {
@@ -87,9 +88,31 @@ func (c *Client) write(ctx context.Context, r *request, result any) (err error) 
 	defer pool.Unlock()
 	pool.idle = append(pool.idle, r.marker)
 	var refusal *Error
-	if errors.As(err, &refusal) && refusal.Status == http.StatusForbidden && strings.Contains(refusal.Detail, r.marker.path.Name()) {
+	isRefusal := errors.As(err, &refusal)
+	r.marker.tainted = r.marker.tainted || r.attempts > 1 || (err != nil && !isRefusal)
+	if isRefusal && refusal.Status == http.StatusForbidden && strings.Contains(refusal.Detail, r.marker.path.Name()) {
 		refusal.Hint = fmt.Sprintf("the client keeps its markers in %[1]s; run `dtctl access grant PRINCIPAL all %[1]s`, "+
 			"or set Config.Markers to a directory that you may read and write", pool.place)
 	}
 	return err
+}
+
+// removeMarkers makes one brief attempt to remove the idle markers that protect nothing. The others expire.
+func (c *Client) removeMarkers() {
+	var removals []Op
+	c.markers.Lock()
+	for _, m := range c.markers.idle {
+		if !m.tainted {
+			removals = append(removals, OpDeleteIfExists(m.path))
+		}
+	}
+	c.markers.idle = nil
+	c.markers.Unlock()
+
+	r := Txn{Then: removals}.request()
+	if body, err := r.encode(); err == nil && len(removals) > 0 {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_, _, _ = c.attempt(ctx, c.endpoints[c.current.Load()], r, body)
+	}
 }

@@ -23,11 +23,13 @@ type request struct {
 	query  url.Values
 	body   any                   // sent as JSON, unless it is a []byte
 	wait   time.Duration         // how long the node may hold back its response
+	work   time.Duration         // how long it may be busy; unlike wait, this does not extend the timeout
 	stream func(io.Reader) error // reads the body of a successful response
 	err    error                 // an invalid argument
 	marker *marker               // numbers a write
 
 	attempts int
+	token    string // of the last attempt
 }
 
 // newRequest makes a request for a path below the root.
@@ -80,16 +82,22 @@ type response struct {
 }
 
 // refusal returns the error in a response, and whether the request may have taken effect all the same.
-func (r *response) refusal() (refusal *Error, uncertain bool) {
+func (r *response) refusal(to *request) (refusal *Error, uncertain bool) {
 	var parsed struct {
 		Error
-		Outcome string
+		Outcome, Branch string
+		Operation       *uint // its position in a transaction
 	}
 	if json.Unmarshal(r.body, &parsed) != nil || parsed.Code == "" { // from a proxy
 		text := fmt.Sprintf("HTTP status %d", r.status)
 		return &Error{Code: "ERROR", Text: text, Detail: fmt.Sprintf("%.200q", r.body), Status: r.status}, r.status >= 500
 	}
-	parsed.Status = r.status
+	parsed.Status, parsed.Path = r.status, to.path
+	parsed.Text, parsed.Detail = orDefault(explanations[parsed.Code], parsed.Text), inGoTerms.Replace(parsed.Detail)
+	txn, _ := to.body.(map[string][]object)
+	if ops, at := txn[orDefault(parsed.Branch, "then")], parsed.Operation; at != nil && *at < uint(len(ops)) {
+		parsed.Path, _ = ops[*at]["path"].(Path)
+	}
 	return &parsed.Error, parsed.Outcome != "not done"
 }
 
@@ -133,10 +141,10 @@ func (c *Client) send(ctx context.Context, r *request) (*response, error) {
 		case err == nil && reply.status < 300:
 			return reply, nil
 		case err == nil:
-			refusal, unknown := reply.refusal()
+			refusal, unknown := reply.refusal(r)
 			sealed := reply.header.Get("Dongting-Sealed") != ""
 			uncertain = (uncertain || unknown) && !sealed
-			if !isTransient(reply.status) {
+			if !isTransient(reply.status) && !c.hasNewToken(r, refusal) {
 				return fail(refusal)
 			}
 			if sealed && r.marker != nil {
@@ -178,8 +186,19 @@ func (c *Client) persist(ctx context.Context, r *request, result any) error {
 }
 
 // leave moves all requests to the next endpoint, unless another request has done so already.
+// It skips silent nodes: the others fail briefly when a silent node was their leader, and returning
+// to that node would stall all requests again.
 func (c *Client) leave(at int32) {
-	c.current.CompareAndSwap(at, (at+1)%int32(len(c.endpoints)))
+	count := int32(len(c.endpoints))
+	for step := int32(1); step <= count && c.current.Load() == at; step++ {
+		e := c.endpoints[(at+step)%count]
+		if !e.isSilent() {
+			c.current.CompareAndSwap(at, e.number)
+			return
+		}
+		go c.probe(e, nodeLimit)
+	}
+	c.current.CompareAndSwap(at, (at+1)%count)
 }
 
 // backoff is the pause after so many rounds over all endpoints.

@@ -19,7 +19,10 @@ func (b blob) MarshalJSON() ([]byte, error) {
 	case b == nil:
 		return []byte("null"), nil
 	case utf8.Valid(b):
-		return json.Marshal(string(b))
+		const overhead = len(`{"base64":""}`)
+		if text, err := json.Marshal(string(b)); len(text) <= len(b)*4/3+overhead { // An escape takes up to 6 bytes.
+			return text, err
+		}
 	}
 	return json.Marshal(object{"base64": []byte(b)})
 }
@@ -84,4 +87,11 @@ func shorter(a, b time.Duration) time.Duration {
 		return a
 	}
 	return b
+}
+
+func notNegative(d time.Duration) time.Duration {
+	if d < 0 {
+		return 0
+	}
+	return d
 }

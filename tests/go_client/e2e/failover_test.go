@@ -102,3 +102,44 @@ func TestASlowWriteIsNotRepeatedAndDelaysNoOther(t *testing.T) {
 	check(t, client.Put(ctx, home.Child("quick"), nil))
 	equal(t, len(p.requests("/slow")), 1)
 }
+
+func TestCloseRemovesOnlyMarkersThatProtectNothing(t *testing.T) {
+	direct, home := begin(t)
+	for name, f := range map[string]fate{"answered": pass, "repeated": loseReply, "given up": ignore} {
+		p, markers := newProxy(t), home.Child(name)
+		client := must(dongting.New(dongting.Config{Endpoints: []string{p.URL}, Markers: markers}))
+		waiting, giveUp := context.WithCancel(ctx)
+		next := f
+		p.set(func(string) (current fate) {
+			if current, next = next, pass; current == ignore {
+				giveUp()
+			}
+			return current
+		})
+		equal(t, client.Put(waiting, home.Child("key"), nil) != nil, f == ignore)
+		giveUp()
+		check(t, client.Put(ctx, home.Child("key"), nil))
+		client.Close()
+		equal(t, len(must(direct.List(ctx, markers))) == 0, f == pass)
+	}
+}
+
+func TestAPausedNodeIsSkippedUntilItAnswers(t *testing.T) {
+	_, home := begin(t)
+	paused, other, failures := newProxy(t), newProxy(t), 0
+	client := must(dongting.New(dongting.Config{Endpoints: []string{paused.URL, other.URL}, Markers: home.Child("once")}))
+	defer client.Close()
+	paused.always(ignore)
+	other.set(func(string) fate {
+		if failures++; failures <= 2 {
+			return unavailable
+		}
+		return pass
+	})
+	check(t, client.Put(ctx, home.Child("key"), nil))
+	equal(t, len(paused.requests("PUT")), 1)
+
+	paused.always(pass)
+	other.always(refuse)
+	check(t, client.Put(ctx, home.Child("key"), nil))
+}
