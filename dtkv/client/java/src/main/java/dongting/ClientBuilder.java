@@ -21,7 +21,7 @@ public final class ClientBuilder {
     private final List<String> urls;
     private final HttpClient.Builder http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
     private Duration timeout = Duration.ofSeconds(30);
-    private Supplier<String> token;
+    private Supplier<String> token = () -> null;
     private KeyPath markers;
     private boolean expectsTls;
 
@@ -43,16 +43,23 @@ public final class ClientBuilder {
 
     /** Authenticates with a token from {@code dtctl token new}. */
     public ClientBuilder token(String text) {
-        if (text.isBlank()) {
-            throw new IllegalArgumentException("the token is empty");
-        }
+        checkToken(text);
         return token(() -> text);
     }
 
-    /** Asks for the token before each request, so that you can replace it. */
+    /** Asks for the token before each attempt, so that you can replace it. An exception fails only that attempt. */
     public ClientBuilder token(Supplier<String> source) {
-        token = Objects.requireNonNull(source);
+        Objects.requireNonNull(source);
+        token = () -> checkToken(source.get());
         return this;
+    }
+
+    /** The JDK would refuse such a header too, but with the token in its message. */
+    private static String checkToken(String text) {
+        if (!text.strip().matches("\\p{Graph}+")) {
+            throw new IllegalArgumentException("the token must be one word of printable ASCII characters");
+        }
+        return text.strip();
     }
 
     /** Trusts only the certificate authorities in a PEM file, instead of the JDK's. */
@@ -95,7 +102,7 @@ public final class ClientBuilder {
             throw new IllegalArgumentException("TLS is configured, so every URL must begin with https: " + urls);
         }
         HttpClient client = http.build();
-        List<Endpoint> endpoints = urls.stream().map(url -> new Endpoint(client, url, token)).toList();
-        return new Dongting(new Transport(endpoints, timeout), markers);
+        List<Endpoint> endpoints = urls.stream().map(url -> new Endpoint(client, url)).toList();
+        return new Dongting(new Transport(endpoints, token, timeout), markers);
     }
 }

@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
-import java.util.function.Supplier;
 
 /** Sends requests to one node. While a response is late, small probes tell a slow node from a dead one. */
 final class Endpoint {
@@ -19,20 +18,18 @@ final class Endpoint {
 
     private final HttpClient http;
     private final String url;
-    private final Supplier<String> token;
     private volatile long heardAt = System.nanoTime();
     private Deadline nextProbe = Deadline.after(Duration.ZERO);
 
-    Endpoint(HttpClient http, String url, Supplier<String> token) {
+    Endpoint(HttpClient http, String url) {
         this.http = http;
         this.url = url.replaceAll("/+$", "");
-        this.token = token;
     }
 
     /** Gives up if the node is silent for three times the patience, at the deadline, or once the client is closed. */
-    HttpResponse<String> send(Request request, Duration patience, Deadline deadline, Future<?> closed)
+    HttpResponse<String> send(Request request, String token, Duration patience, Deadline deadline, Future<?> closed)
             throws IOException, InterruptedException {
-        CompletableFuture<HttpResponse<String>> response = start(request, patience);
+        CompletableFuture<HttpResponse<String>> response = start(request, token, patience);
         try {
             int silentPeriods = 0;
             long heardBefore = heardAt;
@@ -42,7 +39,7 @@ final class Endpoint {
                 if (silentPeriods == 3 || deadline.hasPassed() || closed.isDone()) {
                     throw new IOException("no response");
                 }
-                probe(patience);
+                probe(token, patience);
             }
             return response.get();
         } catch (ExecutionException failure) {
@@ -52,21 +49,21 @@ final class Endpoint {
         }
     }
 
-    private synchronized void probe(Duration patience) {
+    private synchronized void probe(String token, Duration patience) {
         if (nextProbe.hasPassed() || nextProbe.left().compareTo(patience) > 0) {
             nextProbe = Deadline.after(patience.dividedBy(2));
-            start(Request.get("self"), patience);
+            start(Request.get("self"), token, patience);
         }
     }
 
-    private CompletableFuture<HttpResponse<String>> start(Request request, Duration patience) {
+    private CompletableFuture<HttpResponse<String>> start(Request request, String token, Duration patience) {
         Duration upload = Duration.ofMillis(request.body().length / SLOWEST_BYTES_PER_MS);
         HttpRequest.Builder builder = HttpRequest.newBuilder(URI.create(url + "/v1/" + request.target()))
                 .method(request.method(), HttpRequest.BodyPublishers.ofByteArray(request.body()))
                 .header("Content-Type", "application/json")
                 .timeout(ANSWER_TIME.plus(request.hold()).plus(upload).plus(patience));
         if (token != null) {
-            builder.header("Authorization", "Bearer " + token.get().strip());
+            builder.header("Authorization", "Bearer " + token);
         }
         return http.sendAsync(builder.build(), head -> {
             heardAt = System.nanoTime();

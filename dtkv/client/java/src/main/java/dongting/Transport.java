@@ -6,9 +6,11 @@ import java.net.http.HttpConnectTimeoutException;
 import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLHandshakeException;
 
 /** Repeats a request at one endpoint after another, until it has a definite answer or its time is up. */
@@ -18,12 +20,14 @@ final class Transport {
     static final Duration POLL = Duration.ofSeconds(20);
 
     private final List<Endpoint> endpoints;
+    private final Supplier<String> tokens;
     private final Duration timeout;
     private final AtomicInteger current = new AtomicInteger();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
-    Transport(List<Endpoint> endpoints, Duration timeout) {
+    Transport(List<Endpoint> endpoints, Supplier<String> tokens, Duration timeout) {
         this.endpoints = endpoints;
+        this.tokens = tokens;
         this.timeout = timeout;
     }
 
@@ -88,15 +92,19 @@ final class Transport {
         private Response attempt(Endpoint endpoint, boolean isFirst) throws InterruptedException {
             boolean wasInDoubt = mayHaveTakenEffect;
             Deadline silence = Deadline.after(patience);
-            mayHaveTakenEffect = true;
             try {
-                Response response = Response.of(endpoint.send(request, patience, deadline, closed), isFirst);
+                String token = token();
+                mayHaveTakenEffect = true;
+                Response response = Response.of(endpoint.send(request, token, patience, deadline, closed), isFirst);
                 if (response.isOk() || response.isSealed()) {
                     return response;
                 }
                 mayHaveTakenEffect = wasInDoubt || response.mayHaveTakenEffect();
                 problem = endpoint + ": " + response.exception().getMessage();
                 if (response.status() >= 502 && response.status() <= 504) {
+                    return null;
+                }
+                if (response.status() == 401 && !Objects.equals(token, token())) {
                     return null;
                 }
                 if (mayHaveTakenEffect && request.isNumbered()) {
@@ -117,6 +125,14 @@ final class Transport {
                 }
             }
             return null;
+        }
+
+        private String token() throws IOException {
+            try {
+                return tokens.get();
+            } catch (RuntimeException failure) {
+                throw new IOException("the token supplier failed: " + failure, failure);
+            }
         }
 
         private DongtingException failure(String code, String message) {
