@@ -87,7 +87,7 @@ public final class Dongting extends View implements AutoCloseable {
     }
 
     private static Request document(KeyPath path, Object document) {
-        return Request.of("PUT", "documents/" + path.url(), Json.GSON.toJsonTree(Objects.requireNonNull(document)));
+        return new Request("PUT", "documents/" + path.url(), Value.json(document).bytes(), Duration.ZERO, false);
     }
 
     /** Returns the tree as it was at a time. */

@@ -31,7 +31,7 @@ public final class Value {
 
     /** Encodes an object, such as a record, as JSON. */
     public static Value json(Object object) {
-        return of(Json.GSON.toJson(Objects.requireNonNull(object)));
+        return of(Mapper.toJson(Objects.requireNonNull(object)));
     }
 
     /** Returns a copy of the bytes. */
@@ -46,7 +46,7 @@ public final class Value {
 
     /** Decodes the bytes as JSON. */
     public <T> T as(Class<T> type) {
-        return Json.GSON.fromJson(text(), type);
+        return Mapper.GSON.fromJson(text(), type);
     }
 
     static Value fromJson(JsonElement json) {

@@ -33,7 +33,7 @@ public class View {
 
     /** Reads a subtree into a type of your own, such as a record. */
     public <T> Optional<T> getDocument(KeyPath path, Class<T> type) {
-        return find(Request.get("documents/" + path.url())).map(found -> Json.GSON.fromJson(found.body(), type));
+        return find(Request.get("documents/" + path.url())).map(found -> Mapper.GSON.fromJson(found.body(), type));
     }
 
     private Optional<Response> find(Request request) {
