@@ -125,7 +125,7 @@ public final class Dongting extends View implements AutoCloseable {
 
     /** Also calls a listener after each later update, in order, in the mirror's thread. */
     public Mirror mirror(KeyPath path, Consumer<Watch.Update> listener) {
-        return new Mirror(this, watchWithState(path), Objects.requireNonNull(listener));
+        return new Mirror(this, path, Objects.requireNonNull(listener));
     }
 
     /** Names a lock. Its lease is 15 seconds. */

@@ -13,8 +13,11 @@ public final class Mirror implements AutoCloseable {
     /** By directory URL, so that everything below a path has the path as its prefix. */
     private final TreeMap<String, Item> items = new TreeMap<>();
     private final CompletableFuture<Void> stopped = new CompletableFuture<>();
+    private final KeyPath top;
 
-    Mirror(Dongting client, Watch watch, Consumer<Watch.Update> listener) {
+    Mirror(Dongting client, KeyPath top, Consumer<Watch.Update> listener) {
+        this.top = top;
+        Watch watch = client.watchWithState(top);
         apply(watch.next(Duration.ZERO).orElseThrow());
         FutureTask<Void> follower = new FutureTask<>(() -> follow(watch, listener), null);
         Runnable unregister = client.locksAndMirrors.register(this::close);
@@ -27,6 +30,9 @@ public final class Mirror implements AutoCloseable {
 
     /** Returns a key or a directory. It throws if the mirror has stopped, instead of returning old data. */
     public synchronized Optional<Item> get(KeyPath path) {
+        if (!path.directoryUrl().startsWith(top.directoryUrl())) {
+            throw new IllegalArgumentException(path + " is outside the mirrored subtree " + top);
+        }
         checkRunning();
         return Optional.ofNullable(items.get(path.directoryUrl()));
     }

@@ -23,12 +23,12 @@ public class View {
 
     /** Returns the children of an existing directory, as they were at one moment. */
     public List<Item> list(KeyPath directory) {
-        return pages(Request.get("keys/" + directory.directoryUrl() + "?values"));
+        return pages(directory, "?values");
     }
 
     /** Returns everything below an existing directory. */
     public List<Item> listRecursively(KeyPath directory) {
-        return pages(Request.get("keys/" + directory.directoryUrl() + "?values&recursive"));
+        return pages(directory, "?values&recursive");
     }
 
     /** Reads a subtree into a type of your own, such as a record. */
@@ -41,7 +41,8 @@ public class View {
         return response.is("NOT_FOUND") ? Optional.empty() : Optional.of(response.check());
     }
 
-    private List<Item> pages(Request request) {
+    private List<Item> pages(KeyPath directory, String query) {
+        Request request = Request.get("keys/" + directory.directoryUrl() + query);
         List<Item> items = new ArrayList<>();
         String next = null;
         int attempt = 1;
@@ -51,6 +52,9 @@ public class View {
                 items.clear(); // The moment of the first page is gone, as after a move.
                 next = null;
                 continue;
+            }
+            if (response.is("PARENT_NOT_DIR")) {
+                throw new DongtingException("PARENT_NOT_DIR", "cannot list " + directory + ": it is not a directory");
             }
             var page = response.json();
             items.addAll(Json.list(page, "items", Item::fromJson));

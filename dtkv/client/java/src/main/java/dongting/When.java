@@ -4,6 +4,7 @@ import com.google.gson.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
+import java.time.ZoneOffset;
 import java.util.Objects;
 
 /** When a timer fires. */
@@ -26,6 +27,10 @@ public final class When {
 
     /** Repeatedly, by a cron expression. The zone must have a name, such as UTC or Asia/Tokyo. */
     public static When cron(String expression, ZoneId zone) {
-        return new When("cron", Objects.requireNonNull(expression), "zone", zone.getId());
+        String name = zone.normalized().equals(ZoneOffset.UTC) ? "UTC" : zone.getId();
+        if (!ZoneId.getAvailableZoneIds().contains(name)) {
+            throw new IllegalArgumentException("the zone must have a name such as Asia/Tokyo, but is " + zone);
+        }
+        return new When("cron", Objects.requireNonNull(expression), "zone", name);
     }
 }

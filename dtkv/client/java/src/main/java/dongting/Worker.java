@@ -16,6 +16,7 @@ public final class Worker implements AutoCloseable {
     /** A shutdown lets the current take finish, because cancelling it could strand jobs. So takes are short. */
     private static final Duration TAKE_WAIT = Duration.ofSeconds(2);
     private static final Duration RELEASE_TIME = Duration.ofSeconds(5);
+    private static final int MOST_PER_TAKE = 1000;
     private static final Set<String> PASSING_ERRORS = Set.of("NO_SPACE", "NO_MEMORY", "OVER_QUOTA", "READ_ONLY");
 
     private final Dongting client;
@@ -64,7 +65,7 @@ public final class Worker implements AutoCloseable {
                     return;
                 }
                 int slots = 1 + freeSlots.drainPermits();
-                freeSlots.release(slots - take(slots));
+                freeSlots.release(slots - take(Math.min(slots, MOST_PER_TAKE)));
             }
         } catch (RuntimeException | Error | InterruptedException failure) {
             if (stopping.complete(failure)) {
