@@ -1,6 +1,5 @@
 package dongting;
 
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -31,22 +30,21 @@ final class Background {
         synchronized (this) {
             isClosed = true;
         }
-        List<CompletableFuture<Void>> running =
-                stops.stream().map(stop -> CompletableFuture.runAsync(() -> cleanUp(stop), THREADS)).toList();
-        running.forEach(CompletableFuture::join);
+        stops.stream().map(Background::startCleanUp).toList().forEach(CompletableFuture::join);
     }
 
-    /** Runs a step even in an interrupted thread. A failure is only logged, because a lease does the same later. */
+    /** Runs a step that no interrupt can cut short. A failure is only logged, because a lease does the same later. */
     static void cleanUp(Runnable step) {
-        boolean wasInterrupted = Thread.interrupted();
-        try {
-            step.run();
-        } catch (DongtingException failure) {
-            Transport.LOG.log(System.Logger.Level.WARNING, "cannot clean up: " + failure.getMessage());
-        } finally {
-            if (wasInterrupted) {
-                Thread.currentThread().interrupt();
+        startCleanUp(step).join();
+    }
+
+    private static CompletableFuture<Void> startCleanUp(Runnable step) {
+        return CompletableFuture.runAsync(() -> {
+            try {
+                step.run();
+            } catch (DongtingException failure) {
+                Transport.LOG.log(System.Logger.Level.WARNING, "cannot clean up: " + failure.getMessage());
             }
-        }
+        }, THREADS);
     }
 }

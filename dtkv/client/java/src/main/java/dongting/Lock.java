@@ -4,7 +4,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A lock that has been granted. It is renewed in the background until it is closed or lost. */
 public final class Lock implements AutoCloseable {
@@ -13,9 +12,9 @@ public final class Lock implements AutoCloseable {
     private final Session session;
     private final long token;
     private final Runnable unregister;
-    private final AtomicBoolean isClosed = new AtomicBoolean();
     /** True after a loss, and false after a release. */
     private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
+    private boolean isClosed;
 
     Lock(Dongting client, KeyPath path, Session session, long token) {
         this.client = client;
@@ -49,6 +48,9 @@ public final class Lock implements AutoCloseable {
 
     /** Completes if the lock is lost, or its client is closed. It never completes after a release. */
     public CompletableFuture<Void> lost() {
+        if (!isHeld() && ended.join()) {
+            return CompletableFuture.completedFuture(null);
+        }
         return ended.thenComposeAsync(
                 isLost -> isLost ? CompletableFuture.completedFuture(null) : new CompletableFuture<Void>(),
                 Background.THREADS);
@@ -78,14 +80,15 @@ public final class Lock implements AutoCloseable {
     /** Releases the lock. If no node answers, that is logged, and the lock ends with its lease. */
     @Override
     public void close() {
-        unregister.run();
         Background.cleanUp(this::release);
+        unregister.run();
     }
 
-    private void release() {
-        if (isClosed.getAndSet(true)) {
+    private synchronized void release() {
+        if (isClosed) {
             return;
         }
+        isClosed = true;
         boolean wasHeld = isHeld() && ended.complete(false);
         Request request = request("release");
         if (wasHeld && session.send(request, client.transport.deadline(request).within(session.ttl)).isOk()) {
