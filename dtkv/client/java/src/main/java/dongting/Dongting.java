@@ -12,7 +12,8 @@ public final class Dongting extends View implements AutoCloseable {
     final Markers markers;
     final Sessions sessions;
     final Background workers = new Background();
-    final Background locksAndMirrors = new Background();
+    /** Locks, mirrors and the last takes. They end side by side, after the jobs. */
+    final Background others = new Background();
 
     Dongting(Transport transport, KeyPath markerDirectory) {
         super(transport, null);
@@ -147,7 +148,7 @@ public final class Dongting extends View implements AutoCloseable {
     @Override
     public void close() {
         workers.stopAll();
-        locksAndMirrors.stopAll();
+        others.stopAll();
         transport.close();
     }
 }

@@ -21,7 +21,7 @@ public final class Lock implements AutoCloseable {
         this.path = path;
         this.session = session;
         this.token = token;
-        unregister = client.locksAndMirrors.register(() -> {
+        unregister = client.others.register(() -> {
             ended.complete(true);
             release();
         });
@@ -91,7 +91,7 @@ public final class Lock implements AutoCloseable {
         isClosed = true;
         boolean wasHeld = isHeld() && ended.complete(false);
         Request request = request("release");
-        if (wasHeld && session.send(request, client.transport.deadline(request).within(session.ttl)).isOk()) {
+        if (wasHeld && session.send(request, client.transport.deadline(request).within(Transport.SLACK)).isOk()) {
             client.sessions.giveBack(session);
         } else {
             session.close();

@@ -1,6 +1,5 @@
 package dongting;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -18,9 +17,9 @@ public final class Mirror implements AutoCloseable {
     Mirror(Dongting client, KeyPath top, Consumer<Watch.Update> listener) {
         this.top = top;
         Watch watch = client.watchWithState(top);
-        apply(watch.next(Duration.ZERO).orElseThrow());
+        apply(watch.next(Deadline.FOREVER).orElseThrow());
         FutureTask<Void> follower = new FutureTask<>(() -> follow(watch, listener), null);
-        Runnable unregister = client.locksAndMirrors.register(this::close);
+        Runnable unregister = client.others.register(this::close);
         stopped.whenComplete((nothing, failure) -> {
             follower.cancel(true);
             unregister.run();

@@ -38,19 +38,24 @@ public final class Mutex {
     public Optional<Lock> tryAcquire(Duration wait) {
         Deadline deadline = Deadline.after(wait);
         while (true) {
-            Session session = client.sessions.take(lease);
-            Runnable unregister = client.locksAndMirrors.register(session::close);
+            Session session = client.sessions.take(lease, deadline);
+            Runnable unregister = client.others.register(session::close);
             try {
                 Response response = contend(session, deadline);
                 if (response != null && response.isOk()) {
                     return Optional.of(new Lock(client, path, session, Json.number(response.json(), "token")));
                 }
                 if (response != null) {
-                    leave(session);
+                    leave(session, deadline);
                     return Optional.empty();
                 }
             } catch (RuntimeException failure) {
-                session.close(); // The lock may have been granted at the same moment.
+                // The lock may have been granted at the same moment.
+                if (failure instanceof DongtingException known && known.isOutage()) {
+                    Background.THREADS.execute(session::close);
+                } else {
+                    session.close();
+                }
                 throw failure;
             } finally {
                 unregister.run();
@@ -74,18 +79,18 @@ public final class Mutex {
 
     /** Returns the grant, or LOCK_BY_OTHER at the deadline, or null if the session has ended. */
     private Response contend(Session session, Deadline deadline) {
-        while (session.keepAlive()) {
+        while (session.keepAlive(deadline)) {
             Duration hold = Deadline.min(deadline.within(Transport.POLL).left(), lease.dividedBy(3));
             JsonObject body = Json.object("do", "acquire", "session", session.id, "value", value,
                     "wait_ms", hold.toMillis());
             Request request = Request.post("locks/" + path.url(), body).holding(hold);
-            Response response = session.send(request, client.transport.deadline(request));
+            Response response = session.send(request, client.transport.deadline(request, deadline));
             if (response.is("SESSION_UNKNOWN")) {
                 return null;
             }
             if (!response.is("LOCK_BY_OTHER")) {
                 response.check();
-                return session.keepAlive() ? response : null;
+                return session.keepAlive(deadline) ? response : null;
             }
             if (deadline.hasPassed()) {
                 return response;
@@ -94,9 +99,9 @@ public final class Mutex {
         return null;
     }
 
-    private void leave(Session session) {
+    private void leave(Session session, Deadline deadline) {
         Request withdraw = Request.post("locks/" + path.url(), Json.object("do", "withdraw", "session", session.id));
-        if (session.send(withdraw, client.transport.deadline(withdraw)).isOk()) {
+        if (session.send(withdraw, client.transport.deadline(withdraw, deadline)).isOk()) {
             client.sessions.giveBack(session);
         } else {
             session.close();

@@ -6,8 +6,6 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** The session of one contender for a lock. Its lease counts from when the last successful renewal was sent. */
 final class Session {
-    private static final Duration CLOSE_TIME = Duration.ofSeconds(5);
-
     final Duration ttl;
     final String id;
     private final Transport transport;
@@ -15,11 +13,11 @@ final class Session {
     private final AtomicInteger strays = new AtomicInteger();
     private volatile long renewedAt = System.nanoTime();
 
-    Session(Transport transport, Duration ttl) {
+    Session(Transport transport, Duration ttl, Deadline wait) {
         this.transport = transport;
         this.ttl = ttl;
         JsonObject open = Json.object("do", "open", "ttl_ms", ttl.toMillis());
-        id = Json.text(transport.send(Request.post("sessions", open)).json(), "session");
+        id = Json.text(transport.sendWithin(Request.post("sessions", open), wait).json(), "session");
     }
 
     Deadline renewalTime() {
@@ -54,17 +52,17 @@ final class Session {
     }
 
     /** Renews the session if that is due, and returns false if it has ended. */
-    boolean keepAlive() {
+    boolean keepAlive(Deadline wait) {
         if (!renewalTime().hasPassed()) {
             return true;
         }
         Request request = Request.post("sessions/" + id, Json.object("do", "renew"));
-        Response response = renew(request, transport.deadline(request));
+        Response response = renew(request, transport.deadline(request, wait));
         return response.status() != 404 && response.check().isOk();
     }
 
     void close() {
         Request request = Request.of("DELETE", "sessions/" + id, null);
-        Background.cleanUp(() -> transport.send(request, transport.deadline(request).within(CLOSE_TIME)));
+        Background.cleanUp(() -> transport.send(request, transport.deadline(request).within(Transport.SLACK)));
     }
 }

@@ -15,14 +15,14 @@ final class Sessions {
         this.transport = transport;
     }
 
-    Session take(Duration ttl) {
+    Session take(Duration ttl, Deadline wait) {
         idle.removeIf(session -> !session.isReusable());
         for (Session session : idle) {
             if (session.ttl.equals(ttl) && idle.remove(session)) {
                 return session;
             }
         }
-        return new Session(transport, ttl);
+        return new Session(transport, ttl, wait);
     }
 
     /** Takes back a session that is known to hold and await nothing. */

@@ -27,7 +27,7 @@ public final class TopicReader {
     TopicReader(Dongting client, KeyPath topic, String startParameter, Object start) {
         this.client = client;
         this.topic = topic;
-        Response response = fetch(startParameter, start, Duration.ZERO);
+        Response response = fetch(startParameter, start, Duration.ZERO, Deadline.after(Deadline.FOREVER));
         if (missed == 0) {
             response.check();
         }
@@ -37,7 +37,7 @@ public final class TopicReader {
     public Optional<Entry> next(Duration wait) {
         Deadline deadline = Deadline.after(wait);
         while (fetched.isEmpty()) {
-            fetch("from", nextFetch, Deadline.min(deadline.left(), Transport.POLL)).check();
+            fetch("from", nextFetch, Deadline.min(deadline.left(), Transport.POLL), deadline).check();
             if (deadline.hasPassed()) {
                 break;
             }
@@ -68,9 +68,9 @@ public final class TopicReader {
         missed = 0;
     }
 
-    private Response fetch(String parameter, Object start, Duration hold) {
-        Response response = client.transport.send(Request.get("messages/" + topic.url()).with(parameter, start)
-                .with("topic_id", topicId).with("wait_ms", hold.toMillis()).holding(hold));
+    private Response fetch(String parameter, Object start, Duration hold, Deadline wait) {
+        Response response = client.transport.sendWithin(Request.get("messages/" + topic.url()).with(parameter, start)
+                .with("topic_id", topicId).with("wait_ms", hold.toMillis()).holding(hold), wait);
         if (response.isOk()) {
             JsonObject page = response.json();
             topicId = Json.text(page, "topic_id");

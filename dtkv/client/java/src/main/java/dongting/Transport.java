@@ -18,6 +18,8 @@ final class Transport {
     static final System.Logger LOG = System.getLogger("dongting");
     /** The longest time for which a watch or a reader waits in one request. */
     static final Duration POLL = Duration.ofSeconds(20);
+    /** The time for finding a node that answers, in a clean-up or after the wait that a caller has stated. */
+    static final Duration SLACK = Duration.ofSeconds(4);
 
     private final List<Endpoint> endpoints;
     private final Supplier<String> tokens;
@@ -35,8 +37,17 @@ final class Transport {
         return Deadline.after(timeout.plus(request.hold()));
     }
 
+    /** Returns the deadline for a request of a call that has been told how long to wait. */
+    Deadline deadline(Request request, Deadline wait) {
+        return deadline(request).within(wait.left().plus(SLACK));
+    }
+
     Response send(Request request) {
         return send(request, deadline(request));
+    }
+
+    Response sendWithin(Request request, Deadline wait) {
+        return send(request, deadline(request, wait));
     }
 
     /** Returns a success or a definite error. The request must be numbered, or harmless to repeat. */

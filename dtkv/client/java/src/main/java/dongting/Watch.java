@@ -53,7 +53,7 @@ public final class Watch {
         Deadline deadline = Deadline.after(wait);
         while (cursor != null) {
             Duration hold = Deadline.min(deadline.left(), Transport.POLL);
-            Response response = client.transport.send(poll(path, hold).with("after", cursor));
+            Response response = client.transport.sendWithin(poll(path, hold).with("after", cursor), deadline);
             if (response.status() == 410) {
                 break;
             }
@@ -65,11 +65,11 @@ public final class Watch {
                 return Optional.empty();
             }
         }
-        return Optional.of(state());
+        return Optional.of(state(deadline));
     }
 
-    private Update state() {
-        Response response = client.transport.send(poll(path, Duration.ZERO).with("initial", true));
+    private Update state(Deadline wait) {
+        Response response = client.transport.sendWithin(poll(path, Duration.ZERO).with("initial", true), wait);
         if (response.status() != 413) {
             return advance(true, response.json());
         }

@@ -15,7 +15,6 @@ public final class Worker implements AutoCloseable {
 
     /** A shutdown lets the current take finish, because cancelling it could strand jobs. So takes are short. */
     private static final Duration TAKE_WAIT = Duration.ofSeconds(2);
-    private static final Duration RELEASE_TIME = Duration.ofSeconds(5);
     private static final int MOST_PER_TAKE = 1000;
     private static final Set<String> PASSING_ERRORS = Set.of("NO_SPACE", "NO_MEMORY", "OVER_QUOTA", "READ_ONLY");
 
@@ -27,6 +26,7 @@ public final class Worker implements AutoCloseable {
     private final FutureTask<Void> taker = new FutureTask<>(this::takeJobs, null);
     /** Completes with the error that stops the worker, or with null. */
     private final CompletableFuture<Throwable> stopping = new CompletableFuture<>();
+    private final CompletableFuture<Void> jobsEnded = new CompletableFuture<>();
     private final CompletableFuture<Void> stopped = new CompletableFuture<>();
     private String queueId;
 
@@ -35,7 +35,8 @@ public final class Worker implements AutoCloseable {
         this.options = options;
         this.handler = handler;
         freeSlots = new Semaphore(options.concurrency());
-        Runnable unregister = client.workers.register(this::close);
+        jobsEnded.thenRun(client.workers.register(this::endJobs));
+        Runnable unregister = client.others.register(this::close);
         stopping.thenAcceptAsync(this::drain, Background.THREADS).thenRun(unregister);
         Background.THREADS.execute(taker);
     }
@@ -55,6 +56,12 @@ public final class Worker implements AutoCloseable {
     @Override
     public void close() {
         shutdown().exceptionally(failure -> null).join();
+    }
+
+    /** A closing client keeps its locks until then, but not until the last take has ended. */
+    private void endJobs() {
+        shutdown();
+        jobsEnded.join();
     }
 
     private void takeJobs() {
@@ -96,7 +103,7 @@ public final class Worker implements AutoCloseable {
         Batch batch = new Batch(client, options.queue(), taken, handler);
         batches.add(batch);
         if (stopping.isDone()) {
-            batch.release(Deadline.after(RELEASE_TIME));
+            batch.release(Deadline.after(Transport.SLACK));
             batches.remove(batch);
             return 0;
         }
@@ -106,19 +113,21 @@ public final class Worker implements AutoCloseable {
 
     private void drain(Throwable cause) {
         Deadline grace = Deadline.after(options.grace());
-        Deadline lastTake = Deadline.after(TAKE_WAIT.plus(RELEASE_TIME));
+        Deadline lastTake = Deadline.after(TAKE_WAIT.plus(Transport.SLACK));
         freeSlots.release(); // This wakes the taker.
         try {
             for (Batch batch : batches) {
                 grace.await(batch.finished);
             }
-            Deadline release = Deadline.after(RELEASE_TIME);
+            Deadline release = Deadline.after(Transport.SLACK);
             batches.forEach(Batch::cancel);
             batches.forEach(batch -> batch.release(release));
+            jobsEnded.complete(null);
             lastTake.await(taker);
         } catch (InterruptedException interrupt) {
             Thread.currentThread().interrupt();
         } finally {
+            jobsEnded.complete(null);
             taker.cancel(true);
             if (cause == null) {
                 stopped.complete(null);
