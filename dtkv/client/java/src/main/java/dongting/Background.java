@@ -17,6 +17,13 @@ final class Background {
     private final Set<Runnable> stops = ConcurrentHashMap.newKeySet();
     private boolean isClosed;
 
+    /** Runs a task that the JVM waits for before it exits. */
+    static void keepAliveFor(Runnable task) {
+        Thread thread = new Thread(task, "dongting");
+        thread.setDaemon(false);
+        thread.start();
+    }
+
     /** Returns an action that takes the registration back. */
     synchronized Runnable register(Runnable stop) {
         if (isClosed) {

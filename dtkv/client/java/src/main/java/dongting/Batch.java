@@ -7,6 +7,8 @@ import java.util.concurrent.CompletableFuture;
 
 /** The jobs of one take. They share a token and a lease, which is extended while any of them runs. */
 final class Batch {
+    private static final Duration EXIT_CHECK = Duration.ofMillis(200);
+
     final CompletableFuture<Void> finished = new CompletableFuture<>();
     private final Dongting client;
     private final KeyPath queue;
@@ -19,7 +21,7 @@ final class Batch {
         this.queue = queue;
         token = Json.text(taken, "token");
         lease = Duration.ofMillis(Json.number(taken, "lease_ms"));
-        jobs = Json.list(taken, "items", item -> new Job(client.markers, queue, token, item, handler));
+        jobs = Json.list(taken, "items", item -> new Job(client, queue, token, item, handler));
     }
 
     /** Returns the number of jobs. */
@@ -31,6 +33,13 @@ final class Batch {
         CompletableFuture.allOf(runs).whenComplete((nothing, failure) -> finished.complete(null));
         Background.THREADS.execute(() -> supervise(Deadline.after(jobTimeout)));
         return jobs.size();
+    }
+
+    /** Waits for the jobs that can still finish. */
+    void await(Deadline deadline) throws InterruptedException {
+        while (!finished.isDone() && !deadline.hasPassed() && jobs.stream().anyMatch(Job::canFinish)) {
+            deadline.within(EXIT_CHECK).await(finished);
+        }
     }
 
     void cancel() {

@@ -4,6 +4,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /** A client of one cluster. It is safe for any number of threads, and one is enough for a program. */
@@ -14,6 +16,7 @@ public final class Dongting extends View implements AutoCloseable {
     final Background workers = new Background();
     /** Locks, mirrors and the last takes. They end side by side, after the jobs. */
     final Background others = new Background();
+    final Set<Thread> handlerThreads = ConcurrentHashMap.newKeySet();
 
     Dongting(Transport transport, KeyPath markerDirectory) {
         super(transport, null);
@@ -144,9 +147,20 @@ public final class Dongting extends View implements AutoCloseable {
         return new Topic(this, path);
     }
 
-    /** Shuts the workers down gracefully, gives up the locks, stops the mirrors, and fails the other calls. */
+    boolean isInHandler() {
+        return handlerThreads.contains(Thread.currentThread());
+    }
+
+    /**
+     * Shuts the workers down gracefully, gives up the locks, stops the mirrors, and fails the other calls. It waits for
+     * that, unless a job's handler calls it.
+     */
     @Override
     public void close() {
+        if (isInHandler()) {
+            Background.keepAliveFor(this::close);
+            return;
+        }
         workers.stopAll();
         others.stopAll();
         transport.close();

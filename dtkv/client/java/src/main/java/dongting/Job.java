@@ -2,6 +2,7 @@ package dongting;
 
 import com.google.gson.JsonObject;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 
@@ -14,17 +15,19 @@ public final class Job {
         void handle(Job job) throws Exception;
     }
 
-    private final Markers markers;
+    private final Dongting client;
     private final KeyPath queue;
     private final String token;
     private final long offset;
     private final int attempt;
     private final Message message;
     private final FutureTask<Void> task;
+    private volatile Thread thread;
+    private volatile boolean isProcessed;
     private boolean isSettled;
 
-    Job(Markers markers, KeyPath queue, String token, JsonObject item, Handler handler) {
-        this.markers = markers;
+    Job(Dongting client, KeyPath queue, String token, JsonObject item, Handler handler) {
+        this.client = client;
         this.queue = queue;
         this.token = token;
         offset = Json.number(item, "offset");
@@ -80,6 +83,23 @@ public final class Job {
     }
 
     void process() {
+        thread = Thread.currentThread();
+        client.handlerThreads.add(thread);
+        try {
+            runAndSettle();
+        } finally {
+            client.handlerThreads.remove(thread);
+            isProcessed = true;
+        }
+    }
+
+    /** A handler that has called System.exit waits for the shutdown hooks, and never returns. Only its stack tells. */
+    boolean canFinish() {
+        return !isProcessed && (thread == null || Arrays.stream(thread.getStackTrace()).noneMatch(
+                frame -> frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit")));
+    }
+
+    private void runAndSettle() {
         task.run();
         Thread.interrupted(); // An interrupt was meant for the handler.
         if (task.isCancelled()) {
@@ -126,7 +146,7 @@ public final class Job {
         body.addProperty("do", action);
         body.addProperty("token", token);
         body.addProperty("offset", offset);
-        markers.write(Request.post("jobs/" + queue.url(), body));
+        client.markers.write(Request.post("jobs/" + queue.url(), body));
         isSettled = true;
     }
 

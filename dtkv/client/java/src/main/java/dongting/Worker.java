@@ -37,7 +37,10 @@ public final class Worker implements AutoCloseable {
         freeSlots = new Semaphore(options.concurrency());
         jobsEnded.thenRun(client.workers.register(this::endJobs));
         Runnable unregister = client.others.register(this::close);
-        stopping.thenAcceptAsync(this::drain, Background.THREADS).thenRun(unregister);
+        Background.keepAliveFor(() -> {
+            drain(stopping.join());
+            unregister.run();
+        });
         Background.THREADS.execute(taker);
     }
 
@@ -52,10 +55,13 @@ public final class Worker implements AutoCloseable {
         return stopped.copy();
     }
 
-    /** Shuts the worker down, and waits for that. */
+    /** Shuts the worker down. It waits for that, unless a handler calls it. */
     @Override
     public void close() {
-        shutdown().exceptionally(failure -> null).join();
+        shutdown();
+        if (!client.isInHandler()) {
+            stopped().exceptionally(failure -> null).join();
+        }
     }
 
     /** A closing client keeps its locks until then, but not until the last take has ended. */
@@ -117,7 +123,7 @@ public final class Worker implements AutoCloseable {
         freeSlots.release(); // This wakes the taker.
         try {
             for (Batch batch : batches) {
-                grace.await(batch.finished);
+                batch.await(grace);
             }
             Deadline release = Deadline.after(Transport.SLACK);
             batches.forEach(Batch::cancel);

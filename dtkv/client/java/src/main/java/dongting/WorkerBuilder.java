@@ -43,7 +43,7 @@ public final class WorkerBuilder {
         return this;
     }
 
-    /** Starts the worker in the background. */
+    /** Starts the worker in the background. It keeps the JVM alive until it stops. */
     public Worker start(Job.Handler handler) {
         return new Worker(client, new Worker.Options(queue, concurrency, leaseMs, jobTimeout, grace),
                 Objects.requireNonNull(handler));
