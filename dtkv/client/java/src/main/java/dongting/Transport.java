@@ -20,12 +20,16 @@ final class Transport {
     static final Duration POLL = Duration.ofSeconds(20);
     /** The time for finding a node that answers, in a clean-up or after the wait that a caller has stated. */
     static final Duration SLACK = Duration.ofSeconds(4);
+    /** A node may refuse a token that has just been made. All nodes know it after this time. */
+    private static final Duration TOKEN_DELAY = Duration.ofSeconds(2);
 
     private final List<Endpoint> endpoints;
     private final Supplier<String> tokens;
     private final Duration timeout;
     private final AtomicInteger current = new AtomicInteger();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
+    private volatile String newestToken;
+    private volatile Deadline tokenIsKnown = Deadline.after(Duration.ZERO);
 
     Transport(List<Endpoint> endpoints, Supplier<String> tokens, Duration timeout) {
         this.endpoints = endpoints;
@@ -57,6 +61,19 @@ final class Transport {
 
     void close() {
         closed.complete(null);
+    }
+
+    private String token() throws IOException {
+        try {
+            String token = tokens.get();
+            if (!Objects.equals(token, newestToken)) {
+                tokenIsKnown = Deadline.after(TOKEN_DELAY);
+                newestToken = token;
+            }
+            return token;
+        } catch (RuntimeException failure) {
+            throw new IOException("the token supplier failed: " + failure, failure);
+        }
     }
 
     /** One request, and what is known about the copies that have been sent. */
@@ -115,7 +132,7 @@ final class Transport {
                 if (response.status() >= 502 && response.status() <= 504) {
                     return null;
                 }
-                if (response.status() == 401 && !Objects.equals(token, token())) {
+                if (response.status() == 401 && (!Objects.equals(token, token()) || !tokenIsKnown.hasPassed())) {
                     return null;
                 }
                 if (mayHaveTakenEffect && request.isNumbered()) {
@@ -136,14 +153,6 @@ final class Transport {
                 }
             }
             return null;
-        }
-
-        private String token() throws IOException {
-            try {
-                return tokens.get();
-            } catch (RuntimeException failure) {
-                throw new IOException("the token supplier failed: " + failure, failure);
-            }
         }
 
         private DongtingException failure(String code, String message) {
