@@ -1,3 +1,4 @@
+import com.google.gson.JsonSyntaxException;
 import dongting.ClientBuilder;
 import dongting.Condition;
 import dongting.Dongting;
@@ -24,6 +25,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -32,9 +36,12 @@ import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -63,9 +70,14 @@ public final class Scenarios {
         List<FutureTask<Object>> runs = Stream.of(arguments[0].split(",")).map(name -> new FutureTask<>(
                 () -> Scenarios.class.getDeclaredMethod(name).invoke(new Scenarios(name, urls)))).toList();
         runs.forEach(Scenarios::start);
+        Thread.currentThread().setUncaughtExceptionHandler((thread, failure) -> {
+            failure.printStackTrace();
+            System.exit(1);
+        });
         for (FutureTask<Object> run : runs) {
             Check.await(run);
         }
+        System.exit(0); // Workers are still running.
     }
 
     private static <T> FutureTask<T> start(FutureTask<T> task) {
@@ -146,6 +158,111 @@ public final class Scenarios {
         Check.equal(topic.resume("a.b").position(), 1L);
     }
 
+    void objectsAreExactOrRefused() {
+        record Inner(String text) { }
+        record Outer(Object any, Inner inner, Instant time, Duration length) { }
+        record Narrow(boolean flag, byte small, TimeUnit unit) { }
+        Outer full = new Outer(Long.MAX_VALUE, new Inner("x"), Instant.ofEpochSecond(1, 2), HOUR);
+        for (Outer outer : List.of(full, new Outer(null, new Inner(null), null, null), full)) {
+            direct.putDocument(home.child("outer"), outer);
+            Check.equal(direct.getDocument(home.child("outer"), Outer.class), Optional.of(outer));
+            Check.equal(Value.json(outer).as(Outer.class), outer);
+        }
+        Outer empty = new Outer(null, null, null, null);
+        Check.fails("BAD_CHANGE", () -> direct.putDocument(home.child("outer"), empty));
+        direct.replaceDocument(home.child("outer"), empty);
+        Check.equal(direct.getDocument(home.child("outer"), Outer.class), Optional.of(empty));
+
+        Object anonymous = new HashMap<String, String>() { };
+        for (Object bad : List.of(anonymous, List.of(anonymous), Map.of("a", new Outer(anonymous, null, null, null)),
+                new Inner("\ud800"), Map.of("\ud800", ""))) {
+            Check.fails(IllegalArgumentException.class, () -> Value.json(bad));
+            Check.fails(IllegalArgumentException.class, () -> direct.putDocument(home.child("bad"), bad));
+        }
+
+        KeyPath plain = home.child("plain");
+        direct.putDocument(plain, Map.of("flag", "true", "small", "-7", "unit", "DAYS"));
+        Check.equal(direct.getDocument(plain, Narrow.class), Optional.of(new Narrow(true, (byte) -7, TimeUnit.DAYS)));
+        for (Object misfit : List.of(Map.of("flag", "yes"), Map.of("flag", "1"), Map.of("small", "200"),
+                Map.of("unit", "WEEKS"))) {
+            direct.replaceDocument(plain, misfit);
+            Check.fails(JsonSyntaxException.class, () -> direct.getDocument(plain, Narrow.class));
+            Check.fails(JsonSyntaxException.class, () -> Value.json(misfit).as(Narrow.class));
+        }
+    }
+
+    void mistakesAreExplained() throws Exception {
+        Topic topic = topic("job");
+        CompletableFuture<Job> taken = new CompletableFuture<>();
+        topic.worker("queue").concurrency(5000).start(taken::complete);
+        Check.await(taken);
+        topic.setTimer("utc", When.cron("@yearly", ZoneOffset.UTC), Message.of(""));
+        Check.fails(IllegalArgumentException.class, () -> When.cron("@yearly", ZoneOffset.ofHours(2)));
+
+        direct.put(home.child("key"), "");
+        Check.equal(Check.fails("PARENT_NOT_DIR", () -> direct.list(home.child("key"))).contains("slash"), false);
+        try (Mirror mirror = direct.mirror(home.child("key"))) {
+            Check.equal(mirror.get(home.child("key")).isPresent(), true);
+            Check.fails(IllegalArgumentException.class, () -> mirror.get(home.child("key2")));
+        }
+
+        ClientBuilder builder = Dongting.builder(urls).timeout(SECOND);
+        Exception refusal = Check.fails(IllegalArgumentException.class, () -> builder.token("sec\nret"));
+        String timeout = Check.fails("TIMEOUT", () -> builder.token(() -> "sec\nret").build().get(home));
+        Check.equal((refusal + timeout).contains("sec\n"), false);
+    }
+
+    void anInterruptStrandsNoLock() throws Exception {
+        Mutex mutex = direct.mutex(home.child("lock")).withLease(HOUR);
+        for (int round = 0; round < 10; round++) {
+            Thread closer = new Thread(mutex.acquire()::close);
+            closer.start();
+            while (closer.isAlive()) {
+                closer.interrupt();
+                closer.join(1);
+            }
+            Check.equal(mutex.holder(), Optional.empty());
+        }
+    }
+
+    void statedWaitsAreKeptInAnOutage() throws Exception {
+        Topic topic = topic("old");
+        Dongting closing = Dongting.connect(proxy.url());
+        closing.topic(topic.path()).worker("queue").grace(Duration.ZERO).start(job -> { });
+        List.of("a", "b", "c").forEach(name -> closing.mutex(home.child(name)).withLease(HOUR).acquire());
+        Mutex mutex = proxied.mutex(home.child("lock"));
+        mutex.acquire().close(); // One of the two contenders below finds this session, and one must open its own.
+        TopicReader reader = proxied.topic(topic.path()).readFromEnd();
+        Watch watch = proxied.watch(home);
+        proxy.part();
+        long began = System.nanoTime();
+        Stream<Runnable> calls = Stream.of(closing::close,
+                () -> Check.fails("TIMEOUT", () -> mutex.tryAcquire(SECOND)),
+                () -> Check.fails("TIMEOUT", () -> mutex.tryAcquire(SECOND)),
+                () -> Check.fails("TIMEOUT", () -> reader.next(SECOND)),
+                () -> Check.fails("TIMEOUT", () -> watch.next(SECOND)),
+                () -> Check.fails("TIMEOUT", () -> proxied.watchWithState(home).next(SECOND)));
+        for (FutureTask<Object> call : calls.map(call -> start(new FutureTask<>(call, null))).toList()) {
+            Check.await(call);
+        }
+        Check.equal(System.nanoTime() - began < TimeUnit.SECONDS.toNanos(9), true);
+    }
+
+    void aHandlerClosesItsWorkerOrClient() throws Exception {
+        Topic topic = proxied.topic(topic("job").path());
+        for (String queue : List.of("worker", "client")) {
+            CompletableFuture<Worker> worker = new CompletableFuture<>();
+            CompletableFuture<Void> committed = new CompletableFuture<>();
+            worker.complete(topic.worker(queue).grace(HOUR).start(job -> {
+                (queue.equals("worker") ? worker.get() : proxied).close();
+                job.commit(proxied.transaction().then(Op.put(home.child(queue), "")));
+                committed.complete(null);
+            }));
+            Check.await(committed);
+            Check.await(worker.get().stopped());
+        }
+    }
+
     void lostRepliesRepeatNoWrite() throws Exception {
         KeyPath count = home.child("count");
         proxy.loseReplyTo("increment");
@@ -188,7 +305,7 @@ public final class Scenarios {
             new CountDownLatch(1).await();
             return null;
         }));
-        Check.await(lock.lost());
+        Check.equal(Stream.generate(lock::lost).limit(100).allMatch(CompletableFuture::isDone), true);
         try (Lock next = rival.acquire()) {
             Check.equal(next.token() > lock.token(), true);
             Transaction late = direct.transaction().when(lock.fence()).then(Op.put(home.child("key"), ""));
@@ -336,6 +453,57 @@ public final class Scenarios {
         Check.equal(direct.increment(count, 1), 3L);
         Check.equal(watch.next().changes().stream().map(change -> change.item().value().text()).toList(),
                 List.of("2", "3"));
+    }
+
+    void aReplacedTokenEndsNothing() throws Exception {
+        AtomicReference<String> token = new AtomicReference<>(Files.readString(Path.of("old.token")));
+        AtomicBoolean failsOnce = new AtomicBoolean();
+        Dongting client = Dongting.builder(urls).token(() -> {
+            if (failsOnce.getAndSet(false)) {
+                throw new IllegalStateException("the file is being replaced");
+            }
+            return token.get();
+        }).build();
+        KeyPath count = KeyPath.of("shop", "count");
+        failsOnce.set(true);
+        Check.equal(client.increment(count, 1), 1L);
+
+        Topic topic = client.topic(KeyPath.of("shop", "topic"));
+        topic.create();
+        BlockingQueue<Watch.Update> updates = new LinkedBlockingQueue<>();
+        client.mirror(count, updates::add);
+        TopicReader reader = topic.readFromEnd();
+        FutureTask<Object> read = start(new FutureTask<>(() -> reader.next(HOUR).orElseThrow().offset()));
+        CompletableFuture<Integer> attempt = new CompletableFuture<>();
+        Worker worker = topic.worker("queue").start(job -> attempt.complete(job.attempt()));
+        Lock lock = client.mutex(KeyPath.of("shop", "lock")).withLease(SECOND.multipliedBy(3)).acquire();
+        FutureTask<Lock> next = start(new FutureTask<>(client.mutex(KeyPath.of("shop", "lock"))::acquire));
+        Check.equal(updates.poll(300, TimeUnit.MILLISECONDS), null);
+
+        // The first copy of this write takes effect, and the second is refused. The supplier keeps giving the
+        // refused token for a moment, as if it were too new for the node. The third copy has a valid token.
+        String fresh = Files.readString(Path.of("new.token"));
+        Iterator<String> tokens = List.of(fresh, token.get(), token.get()).iterator();
+        Dongting writer = Dongting.builder(proxy.url()).markers(KeyPath.of("once", "shop"))
+                .token(() -> tokens.hasNext() ? tokens.next() : fresh).build();
+        token.set(fresh);
+        Check.ask("ctl token revoke shop old");
+        failsOnce.set(true);
+        Check.equal(updates.poll(1500, TimeUnit.MILLISECONDS), null);
+        proxy.loseReplyTo("increment");
+        Check.equal(writer.increment(count, 1), 2L);
+
+        Check.equal(Check.next(updates).changes().get(0).item().value(), Value.of("2"));
+        topic.publish(Message.of(""));
+        Check.equal(Check.await(read), 0L);
+        Check.equal(Check.await(CompletableFuture.anyOf(attempt, worker.stopped())), 1);
+        Check.equal(lock.isHeld(), true);
+        lock.close();
+        Check.equal(Check.await(next).isHeld(), true);
+
+        Check.ask("ctl token revoke shop new");
+        Check.fails(ExecutionException.class, () -> Check.await(worker.stopped()));
+        Check.fails("DENIED", () -> client.get(count));
     }
 
     void aTeamOverTls() throws Exception {

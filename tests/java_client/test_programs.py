@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "e2e"))
@@ -56,7 +57,12 @@ def blocks(language: str) -> list[str]:
     return re.findall(rf"^```{language}\n(.*?)^```", MANUAL, re.M | re.S)
 
 
-def run_scenarios(workspace: lib.Workspace, nodes: list[lib.Node], *names: str) -> None:
+def run_scenarios(
+    workspace: lib.Workspace,
+    nodes: list[lib.Node],
+    *names: str,
+    ctl: Callable[..., lib.Ran] | None = None,
+) -> None:
     """Runs them in one JVM, and carries out the commands that they print."""
     command = jvm.command("Scenarios", ",".join(names), *map(console_url, nodes))
     process = subprocess.Popen(
@@ -67,7 +73,7 @@ def run_scenarios(workspace: lib.Workspace, nodes: list[lib.Node], *names: str) 
     for line in process.stdout:
         action, *arguments = line.split()
         if action == "ctl":
-            nodes[0].ctl(*arguments)
+            (ctl or nodes[0].ctl)(*arguments)
         else:
             getattr(nodes[int(arguments[0]) - 1], action)()
         print("done", file=process.stdin, flush=True)
@@ -109,6 +115,11 @@ def test_keys_locks_and_workers(workspace: lib.Workspace) -> None:
         [workspace.node(console=PORT)],
         "namesNeverWiden",
         "transactionsDocumentsAndTimers",
+        "objectsAreExactOrRefused",
+        "mistakesAreExplained",
+        "anInterruptStrandsNoLock",
+        "statedWaitsAreKeptInAnOutage",
+        "aHandlerClosesItsWorkerOrClient",
         "lostRepliesRepeatNoWrite",
         "aLostLockInterruptsItsHolder",
         "contendersExcludeEachOther",
@@ -116,6 +127,22 @@ def test_keys_locks_and_workers(workspace: lib.Workspace) -> None:
         "aShutdownFinishesOrReleasesJobs",
         "leasesAreExtendedAndLostJobsInterrupted",
     )
+
+
+def test_a_worker_keeps_the_jvm_alive_until_its_handler_exits(workspace: lib.Workspace) -> None:
+    command = jvm.command("Exits", console_url(workspace.node(console=PORT)))
+    workspace.processes.append(subprocess.Popen(command))
+    check_equal(workspace.processes[-1].wait(lib.WAIT_S), 3, "exit code")
+
+
+def test_a_replaced_token_ends_nothing(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, console=PORT)
+    guarded.add("shop")
+    guarded.admin("team", "add", "shop", "--dir", "shop")
+    for name in ("old", "new"):
+        workspace.file(f"{name}.token", new_token(guarded, "shop", "--name", name)["token"])
+    nodes = [guarded.cluster.nodes[1]]
+    run_scenarios(workspace, nodes, "aReplacedTokenEndsNothing", ctl=guarded.admin)
 
 
 def test_a_mirror_resumes(workspace: lib.Workspace) -> None:
