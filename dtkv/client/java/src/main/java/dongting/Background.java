@@ -1,6 +1,5 @@
 package dongting;
 
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -18,6 +17,13 @@ final class Background {
     private final Set<Runnable> stops = ConcurrentHashMap.newKeySet();
     private boolean isClosed;
 
+    /** Runs a task that the JVM waits for before it exits. */
+    static void keepAliveFor(Runnable task) {
+        Thread thread = new Thread(task, "dongting");
+        thread.setDaemon(false);
+        thread.start();
+    }
+
     /** Returns an action that takes the registration back. */
     synchronized Runnable register(Runnable stop) {
         if (isClosed) {
@@ -31,22 +37,21 @@ final class Background {
         synchronized (this) {
             isClosed = true;
         }
-        List<CompletableFuture<Void>> running =
-                stops.stream().map(stop -> CompletableFuture.runAsync(() -> cleanUp(stop), THREADS)).toList();
-        running.forEach(CompletableFuture::join);
+        stops.stream().map(Background::startCleanUp).toList().forEach(CompletableFuture::join);
     }
 
-    /** Runs a step even in an interrupted thread. A failure is only logged, because a lease does the same later. */
+    /** Runs a step that no interrupt can cut short. A failure is only logged, because a lease does the same later. */
     static void cleanUp(Runnable step) {
-        boolean wasInterrupted = Thread.interrupted();
-        try {
-            step.run();
-        } catch (DongtingException failure) {
-            Transport.LOG.log(System.Logger.Level.WARNING, "cannot clean up: " + failure.getMessage());
-        } finally {
-            if (wasInterrupted) {
-                Thread.currentThread().interrupt();
+        startCleanUp(step).join();
+    }
+
+    private static CompletableFuture<Void> startCleanUp(Runnable step) {
+        return CompletableFuture.runAsync(() -> {
+            try {
+                step.run();
+            } catch (DongtingException failure) {
+                Transport.LOG.log(System.Logger.Level.WARNING, "cannot clean up: " + failure.getMessage());
             }
-        }
+        }, THREADS);
     }
 }

@@ -4,6 +4,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /** A client of one cluster. It is safe for any number of threads, and one is enough for a program. */
@@ -12,7 +14,9 @@ public final class Dongting extends View implements AutoCloseable {
     final Markers markers;
     final Sessions sessions;
     final Background workers = new Background();
-    final Background locksAndMirrors = new Background();
+    /** Locks, mirrors and the last takes. They end side by side, after the jobs. */
+    final Background others = new Background();
+    final Set<Thread> handlerThreads = ConcurrentHashMap.newKeySet();
 
     Dongting(Transport transport, KeyPath markerDirectory) {
         super(transport, null);
@@ -87,7 +91,7 @@ public final class Dongting extends View implements AutoCloseable {
     }
 
     private static Request document(KeyPath path, Object document) {
-        return Request.of("PUT", "documents/" + path.url(), Json.GSON.toJsonTree(Objects.requireNonNull(document)));
+        return new Request("PUT", "documents/" + path.url(), Value.json(document).bytes(), Duration.ZERO, false);
     }
 
     /** Returns the tree as it was at a time. */
@@ -125,7 +129,7 @@ public final class Dongting extends View implements AutoCloseable {
 
     /** Also calls a listener after each later update, in order, in the mirror's thread. */
     public Mirror mirror(KeyPath path, Consumer<Watch.Update> listener) {
-        return new Mirror(this, watchWithState(path), Objects.requireNonNull(listener));
+        return new Mirror(this, path, Objects.requireNonNull(listener));
     }
 
     /** Names a lock. Its lease is 15 seconds. */
@@ -143,11 +147,22 @@ public final class Dongting extends View implements AutoCloseable {
         return new Topic(this, path);
     }
 
-    /** Shuts the workers down gracefully, gives up the locks, stops the mirrors, and fails the other calls. */
+    boolean isInHandler() {
+        return handlerThreads.contains(Thread.currentThread());
+    }
+
+    /**
+     * Shuts the workers down gracefully, gives up the locks, stops the mirrors, and fails the other calls. It waits for
+     * that, unless a job's handler calls it.
+     */
     @Override
     public void close() {
+        if (isInHandler()) {
+            Background.keepAliveFor(this::close);
+            return;
+        }
         workers.stopAll();
-        locksAndMirrors.stopAll();
+        others.stopAll();
         transport.close();
     }
 }

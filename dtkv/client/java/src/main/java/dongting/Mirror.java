@@ -1,6 +1,5 @@
 package dongting;
 
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -13,11 +12,14 @@ public final class Mirror implements AutoCloseable {
     /** By directory URL, so that everything below a path has the path as its prefix. */
     private final TreeMap<String, Item> items = new TreeMap<>();
     private final CompletableFuture<Void> stopped = new CompletableFuture<>();
+    private final KeyPath top;
 
-    Mirror(Dongting client, Watch watch, Consumer<Watch.Update> listener) {
-        apply(watch.next(Duration.ZERO).orElseThrow());
+    Mirror(Dongting client, KeyPath top, Consumer<Watch.Update> listener) {
+        this.top = top;
+        Watch watch = client.watchWithState(top);
+        apply(watch.next(Deadline.FOREVER).orElseThrow());
         FutureTask<Void> follower = new FutureTask<>(() -> follow(watch, listener), null);
-        Runnable unregister = client.locksAndMirrors.register(this::close);
+        Runnable unregister = client.others.register(this::close);
         stopped.whenComplete((nothing, failure) -> {
             follower.cancel(true);
             unregister.run();
@@ -27,6 +29,9 @@ public final class Mirror implements AutoCloseable {
 
     /** Returns a key or a directory. It throws if the mirror has stopped, instead of returning old data. */
     public synchronized Optional<Item> get(KeyPath path) {
+        if (!path.directoryUrl().startsWith(top.directoryUrl())) {
+            throw new IllegalArgumentException(path + " is outside the mirrored subtree " + top);
+        }
         checkRunning();
         return Optional.ofNullable(items.get(path.directoryUrl()));
     }
