@@ -146,14 +146,17 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     if (options->reserve) {
         self->disk_keeper = disk_keeper_new (options->lanes[0].disk, options->reserve);
     }
-    if (options->journal) {
-        self->journal = log_journal_start (options->journal, options->lanes[0].disk,
-                                           options->lanes[0].vfs, options->reserve, options->segment_bytes);
-    }
     if (options->talk.past && options->past_age_ms > 0 && options->past_bytes_max > 0) {
         raft_node_keep_past (self);
     }
     s_new_network (self, options);
+    if (options->journal) {
+        self->journal = log_journal_start (options->journal, options->lanes[0].disk,
+                                           &(log_journal_options_t){.vfs = options->lanes[0].vfs,
+                                                                    .reserve = options->reserve,
+                                                                    .segment_bytes = options->segment_bytes,
+                                                                    .is_on = &self->common.shares_syncs});
+    }
     if (options->catalog) {
         self->keeper = raft_keeper_new (options->lanes[0].disk, self, &self->options);
         raft_keeper_connect (self->keeper, net_actor (self->nets[0]),

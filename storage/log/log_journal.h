@@ -30,10 +30,16 @@ int log_journal_open (vfs_t *vfs, const dt_env_t *env, const data_dir_identity_t
 // After all hosts have been joined. Accepts NULL.
 void log_journal_destroy (log_journal_t **self_p);
 
-// Create its actor, which the host owns, and which must stop after all log writers. The pointers are
-// borrowed, and `reserve` may be NULL. Its files are no longer than `segment_bytes`, unless that is 0.
-actor_t *log_journal_start (log_journal_t *self, actor_host_t *host, vfs_t *vfs,
-                            const disk_reserve_t *reserve, uint32_t segment_bytes);
+// The pointers are borrowed.
+typedef struct {
+    vfs_t *vfs;
+    const disk_reserve_t *reserve; // Or NULL.
+    uint32_t segment_bytes;        // Its files are no longer, unless this is 0.
+    atomic_bool *is_on;        // Kept up to date, within a tenth of a second.
+} log_journal_options_t;
+
+// Create its actor, which the host owns, and which must stop after all log writers.
+actor_t *log_journal_start (log_journal_t *self, actor_host_t *host, const log_journal_options_t *options);
 
 // --- for log writers -----------------------------------------------------------------------------
 

@@ -3,6 +3,7 @@
 // No error here fails a group. Its writer still has the entries, and flushes them itself.
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "actors/actor_host.h"
 #include "actors/fiber/fiber_condition.h"
@@ -27,6 +28,7 @@ typedef struct log_journal_actor {
     vfs_t *vfs;
     const disk_reserve_t *reserve;
     uint32_t segment_bytes;
+    atomic_bool *is_on;
     log_store_t *store;            // NULL unless this run has created the journal.
     actor_message_t *first, **end; // The records that wait for a sync.
     uint64_t needed;               // What new records say of the first index that is needed.
@@ -185,6 +187,7 @@ static void s_create (s_actor_t *self)
         s_fail (self, rc);
         return;
     }
+    *self->is_on = true;
     dt_log_info (shared->env, "journal", "the busy groups now share their syncs");
     log_journal_change (shared, LOG_JOURNAL_STARTING, LOG_JOURNAL_ON);
 }
@@ -248,6 +251,7 @@ static void s_review (s_actor_t *self)
     if (self->store && self->failure == 0) {
         s_trim (self);
     }
+    *self->is_on = self->shared->state == LOG_JOURNAL_ON;
     if (s_is_drained (self)) {
         s_delete (self);
     }
@@ -288,15 +292,14 @@ static void s_run (void *argument)
     (s_is_drained (self) ? s_delete : s_close) (self);
 }
 
-actor_t *log_journal_start (log_journal_t *shared, actor_host_t *host, vfs_t *vfs,
-                            const disk_reserve_t *reserve, uint32_t segment_bytes)
+actor_t *log_journal_start (log_journal_t *shared, actor_host_t *host, const log_journal_options_t *options)
 {
     s_actor_t *self = shared->own = dt_zalloc (1, sizeof *self);
     self->shared = shared;
-    self->vfs = vfs;
-    self->reserve = reserve;
-    self->segment_bytes =
-        segment_bytes > 0 && segment_bytes < SEGMENT_BYTES ? segment_bytes : SEGMENT_BYTES;
+    self->vfs = options->vfs;
+    self->reserve = options->reserve;
+    self->segment_bytes = options->segment_bytes ? MIN (options->segment_bytes, SEGMENT_BYTES) : SEGMENT_BYTES;
+    self->is_on = options->is_on;
     self->end = &self->first;
     self->ended = fiber_condition_new ("a fiber of the journal to end");
     shared->actor =

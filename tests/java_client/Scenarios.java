@@ -195,7 +195,10 @@ public final class Scenarios {
         Topic topic = topic("job");
         CompletableFuture<Job> taken = new CompletableFuture<>();
         topic.worker("queue").concurrency(5000).start(taken::complete);
-        Check.await(taken);
+        Job job = Check.await(taken);
+        Check.fails(IllegalArgumentException.class,
+                () -> job.commit(direct.transaction().otherwise(Op.increment(home.child("n"), 1))));
+        topic.setTimer("past", When.after(SECOND.negated()), Message.of(""));
         topic.setTimer("utc", When.cron("@yearly", ZoneOffset.UTC), Message.of(""));
         Check.fails(IllegalArgumentException.class, () -> When.cron("@yearly", ZoneOffset.ofHours(2)));
 

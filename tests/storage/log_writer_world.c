@@ -275,7 +275,7 @@ void writer_start_behind (bool is_new, uint64_t snapshot_index, uint64_t snapsho
     actor_host_t *host = actor_system_add_local (writer_world.system, writer_world.dispatcher);
     writer_world.owner = actor_new (host, &(actor_options_t){.name = "owner", .run = s_run_owner});
     if (writer_world.journal) {
-        (void) log_journal_start (writer_world.journal, host, vfs, NULL, LOG_SEGMENT_BYTES_MIN);
+        (void) log_journal_start (writer_world.journal, host, &(log_journal_options_t){vfs, NULL, LOG_SEGMENT_BYTES_MIN, &writer_world.journal_is_on});
     }
     writer_world.writer = log_writer_new (host, &(log_writer_options_t){
                                                     .name = "log",

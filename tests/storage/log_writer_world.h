@@ -46,6 +46,7 @@ typedef struct {
     int64_t byte_ns;               // A sync takes so much longer for each byte.
     bool has_journal;
     log_journal_t *journal;
+    atomic_bool journal_is_on;
     uint32_t stall_ms;             // option of the next start
     bool may_repair;               // of the next start
     int open_rc;                   // expected of it

@@ -108,7 +108,7 @@ static inline void s_add (net_t *self, net_served_t *group, uint16_t kind,
     net_count_in_flight (self, group, 1);
 }
 
-static bool s_waits (const net_t *self, const net_served_t *group, bool idle)
+static bool s_waits (const net_t *self, const net_served_t *group, bool idle, bool shares_syncs)
 {
     const net_batch_t *writes = &group->batches[WRITES];
     return writes->requests && net_crowd_waits (&self->write_batching, &group->writer,
@@ -117,11 +117,13 @@ static bool s_waits (const net_t *self, const net_served_t *group, bool idle)
                                                     .bytes = writes->bytes,
                                                     .idle = idle,
                                                     .now_ns = fiber_now_ns (),
+                                                    .shares_syncs = shares_syncs,
                                                 });
 }
 
 static void s_seal_all (net_t *self, bool idle)
 {
+    const bool shares_syncs = atomic_load_explicit (&self->common->shares_syncs, memory_order_relaxed);
     net_crowd_pass_stuck (&self->write_batching, fiber_now_ns ());
     net_served_t *group = self->filling;
     self->filling = NULL;
@@ -129,11 +131,11 @@ static void s_seal_all (net_t *self, bool idle)
     while (group) {
         net_served_t *next = group->next_filling;
         group->filling = false;
-        bool waits = s_waits (self, group, idle);
+        bool waits = s_waits (self, group, idle, shares_syncs);
         for (int kind = waits ? WRITES + 1 : WRITES; kind < NET_KINDS; kind++) {
             net_seal (self, group, &group->batches[kind]);
         }
-        if (waits && group->writer.writes == 0) {
+        if (waits && (group->writer.writes == 0 || shares_syncs)) {
             s_list (self, group);
         }
         group = next;

@@ -57,7 +57,7 @@ void net_crowd_pass_stuck (net_crowd_t *self, int64_t now_ns)
 bool net_crowd_waits (const net_crowd_t *self, const net_writer_t *writer, const net_offer_t *offer)
 {
     if (offer->count == 0 || (self->count <= NET_CROWD_FEW && !self->always) ||
-        offer->bytes >= NET_BATCH_FULL_BYTES) {
+        offer->bytes >= NET_BATCH_FULL_BYTES || (offer->shares_syncs && offer->idle)) {
         return false;
     }
     return writer->writes > 0 || (!offer->idle && offer->count < writer->last_count &&

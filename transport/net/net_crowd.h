@@ -57,6 +57,7 @@ typedef struct {
     size_t bytes;   // in them
     bool idle;      // this thread has nothing else to do
     int64_t now_ns;
+    bool shares_syncs; // Then only the processor gains from waiting.
 } net_offer_t;
 
 // Whether it is to wait.

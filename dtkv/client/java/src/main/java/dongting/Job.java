@@ -58,7 +58,7 @@ public final class Job {
     public synchronized Transaction.Result commit(Transaction transaction) {
         Op<Void> ack = new Op<>("ack", queue, null, "token", token, "offset", offset);
         Transaction.Result result = transaction.startingWith(ack).commit();
-        isSettled |= result.succeeded();
+        isSettled = true;
         return result;
     }
 
@@ -77,9 +77,9 @@ public final class Job {
         settle("reject", Json.object("reason", reason));
     }
 
-    /** Has the job retried after a delay, which may be zero, without counting the attempt. */
+    /** Has the job retried after a delay of at most seven days, without counting the attempt. */
     public void release(Duration delay) {
-        settle("release", Json.object("delay_ms", delay.toMillis()));
+        settle("release", Json.object("delay_ms", Math.max(0, delay.toMillis())));
     }
 
     void process() {

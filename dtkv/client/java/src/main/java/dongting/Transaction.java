@@ -54,6 +54,10 @@ public final class Transaction {
     }
 
     Transaction startingWith(Op<?> first) {
+        if (otherwise != null) {
+            throw new IllegalArgumentException("a job's transaction cannot have otherwise(), which would also run"
+                    + " for a lost job; catch CAS_MISMATCH and commit another one");
+        }
         return new Transaction(markers, conditions, join(List.of(first), then), otherwise);
     }
 

@@ -17,7 +17,7 @@ public final class When {
 
     /** Once, after a delay. */
     public static When after(Duration delay) {
-        return new When("delay_ms", delay.toMillis());
+        return new When("delay_ms", Math.max(0, delay.toMillis()));
     }
 
     /** Once, at a time. */
