@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go"
 )
@@ -18,7 +19,12 @@ type jetStream struct {
 func init() {
 	queues["nats"] = func(urls []string, trust *tls.Config) queue {
 		stream := must(must(nats.Connect(strings.Join(urls, ","), nats.Secure(trust))).JetStream())
-		must(stream.AddStream(&nats.StreamConfig{Name: run, Replicas: 3, Retention: nats.WorkQueuePolicy}))
+		config := &nats.StreamConfig{Name: run, Replicas: 3, Retention: nats.WorkQueuePolicy}
+		_, err := stream.AddStream(config)
+		for began := time.Now(); err != nil && time.Since(began) < 20*time.Second; _, err = stream.AddStream(config) {
+			time.Sleep(200 * time.Millisecond) // The servers call themselves healthy before they can place a stream.
+		}
+		check(err)
 		return jetStream{stream, must(stream.PullSubscribe(run, "workers", nats.BindStream(run)))}
 	}
 }
