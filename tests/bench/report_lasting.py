@@ -190,7 +190,8 @@ class Lasting:
 
     def disks(self) -> str:
         cases = [(5, 512, 1, "auto"), (5, 4096, 1, "auto"), (5, 512, 30, "auto")]
-        cases += [(5, 512, 30, "thread"), (2, 512, 1, "auto"), (2, 512, 30, "auto")]
+        cases += [(5, 512, 30, "thread"), (5, 512, 300, "auto")]
+        cases += [(2, 512, 1, "auto"), (2, 512, 30, "auto")]
         rows = []
         for (ms, sector, groups, way), build in itertools.product(cases, self.builds):
             with workspace(build) as place, volumes(place, "node", sector=sector) as (disk,):
