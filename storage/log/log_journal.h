@@ -35,11 +35,12 @@ typedef struct {
     vfs_t *vfs;
     const disk_reserve_t *reserve; // Or NULL.
     uint32_t segment_bytes;        // Its files are no longer, unless this is 0.
-    atomic_bool *is_on;        // Kept up to date, within a tenth of a second.
+    atomic_bool *is_on;            // Kept up to date, within a tenth of a second.
 } log_journal_options_t;
 
 // Create its actor, which the host owns, and which must stop after all log writers.
-actor_t *log_journal_start (log_journal_t *self, actor_host_t *host, const log_journal_options_t *options);
+actor_t *log_journal_start (log_journal_t *self, actor_host_t *host,
+                            const log_journal_options_t *options);
 
 // --- for log writers -----------------------------------------------------------------------------
 

@@ -292,13 +292,15 @@ static void s_run (void *argument)
     (s_is_drained (self) ? s_delete : s_close) (self);
 }
 
-actor_t *log_journal_start (log_journal_t *shared, actor_host_t *host, const log_journal_options_t *options)
+actor_t *log_journal_start (log_journal_t *shared, actor_host_t *host,
+                            const log_journal_options_t *options)
 {
     s_actor_t *self = shared->own = dt_zalloc (1, sizeof *self);
     self->shared = shared;
     self->vfs = options->vfs;
     self->reserve = options->reserve;
-    self->segment_bytes = options->segment_bytes ? MIN (options->segment_bytes, SEGMENT_BYTES) : SEGMENT_BYTES;
+    self->segment_bytes =
+        options->segment_bytes ? MIN (options->segment_bytes, SEGMENT_BYTES) : SEGMENT_BYTES;
     self->is_on = options->is_on;
     self->end = &self->first;
     self->ended = fiber_condition_new ("a fiber of the journal to end");

@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import json
 import os
 import re
 import sys
@@ -177,6 +178,48 @@ def test_an_id_that_two_groups_have_assigned_is_refused(workspace: Workspace) ->
     node.ctl("--group", "2", "put", "--session", shared, "--owned", "far.k", "v")
     node.ctl("--group", "2", "session", "close", shared)
     node.ctl("put", "--session", shared, "--owned", "far.k", "v")
+
+
+ORDER_JS = """
+const store = await (await import(process.argv[1])).connect(process.argv[2]);
+for (let n = 0; n < 50; n++) await store.putMany({ 'a.k': '1', 'b.k': '2', 'c.k': '3' });
+await store.close();
+"""
+
+
+def test_one_reply_teaches_each_client_all_mount_points_of_a_request(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console="tcp://127.0.0.1:*")
+    for directory in "abc":
+        node.ctl("mount", directory, "2")
+    console = Http(node)
+    body = json.dumps({"then": [{"do": "increment", "path": f"{top}/n"} for top in "abc"]})
+
+    def http() -> None:
+        for _ in range(50):
+            headers = {"Content-Type": "application/json"}
+            check_equal(console.ask("POST", "/v1/transaction", body.encode(), headers).status, 200)
+
+    def python() -> None:
+        with dongting.connect(node.endpoint) as store:
+            for _ in range(50):
+                store.put_many({"a.k": "1", "b.k": "2", "c.k": "3"})
+
+    def javascript() -> None:
+        package = os.path.join(lib.ROOT, "dtkv/client/js/src/index.js")
+        lib.run(["node", "--input-type=module", "-e", ORDER_JS, package, node.endpoint])
+
+    def entries() -> int:
+        return int(node.ctl("-g", "1", "status", "-o", "json").records()[0]["applied_index"])
+
+    clients = [http, python]
+    if os.path.exists(os.path.join(lib.ROOT, "dtkv/client/js/node_modules/zeromq")):
+        clients.append(javascript)
+    else:
+        lib.leave_out("the routes of JavaScript", "run scripts/deps-js")
+    for client in clients:
+        before = entries()
+        client()
+        check(entries() - before < 10, f"{client.__name__}: {entries() - before} entries")
 
 
 if __name__ == "__main__":

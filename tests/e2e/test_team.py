@@ -162,6 +162,37 @@ def test_a_team_has_a_bounded_place_for_its_markers(workspace: Workspace) -> Non
     check_equal(len(guarded.admin("quota", "show", "once", "-o", "json").records()), 2)
 
 
+def test_markers_move_with_their_team(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1-3")
+    guarded.admin("team", "add", "shop", _new_key(guarded, "shop"))
+    guarded.admin("team", "add", "mail", _new_key(guarded, "mail"), "--dir=eu.post")
+    guarded.admin("put", "once.shop.a", "1")
+    guarded.admin("mkdir", "teams.none")
+    operator = guarded.add("operator", "operate")
+
+    def mounts() -> dict[str, int]:
+        rows = guarded.admin("mounts", "-o", "json").records()
+        return {
+            row["key"]["text"]: row["group"]
+            for row in rows
+            if row["key"]["text"].startswith("once")
+        }
+
+    said = guarded.admin("move-subtree", "teams.shop", "--to=2", "--dry-run").err
+    check("once.shop" in said, said)
+    check_equal(mounts(), {})
+    guarded.ask(operator, "move-subtree", "teams.shop", "--to=2")
+    guarded.ask(operator, "move-subtree", "teams.none", "--to=2")
+    guarded.admin("move-subtree", "eu", "--to=3", "--no-wait")
+    lib.until(lambda: mounts() == {"once.shop": 2, "once.mail": 3}, "both have moved")
+    for _ in range(2):
+        guarded.admin("move-subtree", "teams.shop", "--to=new")
+        check_equal(mounts(), {"once.shop": 4, "once.mail": 3})
+    guarded.admin("move-subtree", "teams.shop", "--to=parent")
+    check_equal(mounts(), {"once.mail": 3})
+    check_equal(guarded.admin("get", "once.shop.a").lines, ["1"])
+
+
 def test_a_suspended_team_does_not_come_to_nest(workspace: Workspace) -> None:
     guarded = Guarded(workspace)
     key = _new_key(guarded, "new")

@@ -44,12 +44,12 @@ typedef struct {
 } net_pools_t;
 
 struct net_common {
-    const dt_env_t *env;     // borrowed
-    net_pools_t pools;       // Set before the net actors start.
-    atomic_bool limits;      // shares have some
+    const dt_env_t *env;      // borrowed
+    net_pools_t pools;        // Set before the net actors start.
+    atomic_bool limits;       // shares have some
     atomic_bool shares_syncs; // The groups' logs do, so a further batch costs no write.
-    net_report_t reports;    // from the process, which finds out here that one is wanted
-    atomic_size_t in_flight; // requests accepted and not yet answered, as told once a round
+    net_report_t reports;     // from the process, which finds out here that one is wanted
+    atomic_size_t in_flight;  // requests accepted and not yet answered, as told once a round
     atomic_uint_least64_t in_flight_max;                         // of them
     _Atomic (dt_histogram_t *) durations[NET_COMMON_OPERATIONS]; // owned: of requests; NULL: none
     pthread_mutex_t lock;        // of what follows, and for who adds durations; held for moments

@@ -10,6 +10,7 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/access/access_team.h"
 #include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/tree/document_marks.h"
 
@@ -175,15 +176,77 @@ static int s_move (dtctl_t *ctl, admin_move_t *self, uint64_t wait_ms)
     return rc;
 }
 
-int dtctl_move_subtree_to (dtctl_t *ctl, uint32_t group)
+// A move that the command makes on the side. Its path is still to be set.
+static admin_move_t s_side_move (dtctl_t *ctl, service_caller_t *caller, uint32_t group)
 {
     admin_move_t self = {.group = group,
+                         .reconciler.caller = caller,
                          .plan = {.goal.kind = CLUSTER_PLAN_SUBTREE, .steps_total = 100}};
-    dtctl_caller_t caller = dtctl_caller (ctl);
-    self.reconciler = (admin_reconciler_t){.caller = &caller.base};
-    (void) admin_link_home (&self.reconciler.link, &caller.base.cluster);
+    (void) admin_link_home (&self.reconciler.link, &caller->cluster);
     snprintf (self.reconciler.action, sizeof self.reconciler.action, "%s %s", ctl->command->name,
               ctl->args.arguments[0]);
+    return self;
+}
+
+// Do to a team's markers what the command has done to its directory.
+static int s_move_marker_directory (dtctl_t *ctl, admin_move_t *self)
+{
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    const bool cancels = dtctl_args_has (&ctl->args, "cancel");
+    int rc = admin_move_find_plan (self) ? 0 : admin_move_locate (self);
+    if (rc != 0 || (self->plan.state == 0 && (cancels || subtree->source == self->group))) {
+        return rc;
+    }
+    if (dtctl_args_has (&ctl->args, "dry-run")) {
+        dtctl_view_remark ("dry run: the same goes for the team's markers in %s", self->name);
+        return 0;
+    }
+    if (self->plan.state != 0) {
+        rc = cancels ? admin_move_cancel (self) : admin_move_resume (self);
+    } else {
+        dtctl_view_remark ("moving the team's markers in %s too", self->name);
+        rc = admin_move_choose_target (self);
+        rc = rc ? rc : admin_move_start (self);
+    }
+    return rc || dtctl_args_has (&ctl->args, "no-wait")
+               ? rc
+               : dtctl_plan_follow (&self->reconciler, &self->plan,
+                                    cancels ? CLUSTER_PLAN_CANCELLED : CLUSTER_PLAN_DONE,
+                                    UINT64_MAX);
+}
+
+// If a team's markers stayed behind, each of its numbered writes would cross groups.
+static int s_move_markers (dtctl_t *ctl, const admin_move_t *move)
+{
+    const cluster_subtree_t *moved = &move->plan.goal.subtree;
+    service_caller_t *caller = move->reconciler.caller;
+    dt_buffer_t paths = {0};
+    access_team_list_markers (caller, dt_bytes (moved->path, moved->path_bytes), &paths);
+    int rc = 0;
+    for (size_t at = 0; rc == 0 && at < paths.bytes;) {
+        admin_move_t self = s_side_move (ctl, caller, moved->target);
+        cluster_subtree_t *subtree = &self.plan.goal.subtree;
+        self.name = (const char *) paths.data + at;
+        subtree->path_bytes =
+            (uint32_t) snprintf (subtree->path, sizeof subtree->path, "%s", self.name);
+        at += subtree->path_bytes + 1;
+        rc = admin_move_lacks_subtree (&self) ? 0 : s_move_marker_directory (ctl, &self);
+        if (rc != 0) {
+            dtctl_complain (
+                "note: that concerns only the team's markers in %s; run the same command "
+                "again",
+                self.name);
+        }
+        admin_move_deinit (&self);
+    }
+    dt_buffer_deinit (&paths);
+    return rc;
+}
+
+int dtctl_move_subtree_to (dtctl_t *ctl, uint32_t group)
+{
+    dtctl_caller_t caller = dtctl_caller (ctl);
+    admin_move_t self = s_side_move (ctl, &caller.base, group);
     int rc = s_take_path (ctl, &self);
     if (rc == 0 && !admin_move_find_plan (&self)) {
         rc = admin_move_locate (&self);
@@ -195,6 +258,7 @@ int dtctl_move_subtree_to (dtctl_t *ctl, uint32_t group)
         rc = rc ? rc : admin_move_start (&self);
     }
     rc = rc ? rc : dtctl_plan_follow (&self.reconciler, &self.plan, CLUSTER_PLAN_DONE, UINT64_MAX);
+    rc = rc ? rc : s_move_markers (ctl, &self);
     admin_move_deinit (&self);
     return rc;
 }
@@ -220,6 +284,7 @@ static int dtctl_move_subtree (dtctl_t *ctl)
     } else if (rc == 0) {
         rc = s_move (ctl, &self, wait_ms);
     }
+    rc = rc ? rc : s_move_markers (ctl, &self);
     admin_move_deinit (&self);
     return rc;
 }
@@ -230,7 +295,7 @@ const dtctl_command_t dtctl_command_move_subtree = {
     "Copies the directory PATH in the background, pauses writes to it briefly, and mounts the target\n"
     "group there. Values, version numbers, times to live, owned keys, locks and quotas arrive.\n"
     "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
-    "Kept versions arrive too.\n"
+    "Kept versions arrive too. The markers of a team in PATH, in once.NAME, follow in a second move.\n"
     "\n"
     "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
     "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"

@@ -160,6 +160,22 @@ static void s_explain_span (dt_client_t *self, uint32_t asked, dt_result_t *resu
     }
 }
 
+// The body of MOVED is [ mount-point, group, other mount points ? ].
+static void s_learn_others (dt_client_t *self, const dt_result_t *result, uint32_t group)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    (void) msgpack_cursor_array (&cursor);
+    (void) msgpack_cursor_bytes (&cursor);
+    (void) msgpack_cursor_uint (&cursor);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && !cursor.rc; left--) {
+        const msgpack_slice_t mount = msgpack_cursor_bytes (&cursor);
+        if (!cursor.rc) {
+            client_route_learn (self, dt_bytes (mount.data, mount.bytes), group);
+        }
+    }
+}
+
 // The group to ask next. False: the answer is final.
 static bool s_next_group (dt_client_t *self, client_slot_t *slot, uint32_t asked,
                           dt_result_t *result, uint32_t *group)
@@ -172,6 +188,7 @@ static bool s_next_group (dt_client_t *self, client_slot_t *slot, uint32_t asked
             return false;
         }
         client_route_learn (self, mount, *group);
+        s_learn_others (self, result, *group);
         slot->flags |= *group ? SLOT_LED : 0;
         *group = *group ? *group : own;
         return true;

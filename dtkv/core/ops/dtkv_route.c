@@ -22,6 +22,7 @@ typedef struct {
     s_place_t other;            // in another group than the first
     bool any;                   // first is known
     bool spans;                 // so is other
+    bool has_several;           // The paths go through different mount points.
     const dtkv_mount_t *mark;   // One of the mount points names group 0; or NULL.
     const dtkv_mount_t *last;   // The one that was listed last,
     dt_buffer_t *list;          // if they are listed,
@@ -69,6 +70,7 @@ static void s_add (void *context, const dtkv_place_t *place)
         self->other = found;
         self->spans = true;
     }
+    self->has_several |= found.mount != self->first.mount;
     if (self->list && !found.mount) {
         dtkv_routes_correct (self->known, self->mounts, place, self->list);
     }
@@ -100,6 +102,45 @@ static void s_reply_place (dt_buffer_t *reply, const s_place_t *place)
     }
 }
 
+enum { NAMED_MAX = 256 };
+
+typedef struct {
+    const dtkv_mounts_t *mounts;
+    const dtkv_mount_t *items[NAMED_MAX];
+    uint32_t count;
+} s_named_t;
+
+static void s_name (void *context, const dtkv_place_t *place)
+{
+    s_named_t *self = context;
+    const dtkv_mount_t *mount =
+        dtkv_mounts_above (self->mounts, place->path.data, place->home_bytes);
+    uint32_t at = 0;
+    while (at < self->count && self->items[at] != mount) {
+        at++;
+    }
+    if (at == self->count && at < NAMED_MAX) {
+        self->items[self->count++] = mount;
+    }
+}
+
+// A client sends such a request straight to the other group only once it knows all its mount points.
+static int s_reply_all_mounts (const dtkv_mounts_t *mounts, uint16_t operation,
+                               const dtkv_request_t *request, const dtkv_limits_t *limits,
+                               dt_buffer_t *reply)
+{
+    s_named_t named = {.mounts = mounts};
+    dtkv_visit (operation, request, limits, s_name, &named);
+    msgpack_write_array (reply, 3);
+    msgpack_write_bin (reply, named.items[0]->path, named.items[0]->path_bytes);
+    msgpack_write_uint (reply, named.items[0]->group);
+    msgpack_write_array (reply, named.count - 1);
+    for (uint32_t i = 1; i < named.count; i++) {
+        msgpack_write_bin (reply, named.items[i]->path, named.items[i]->path_bytes);
+    }
+    return DTKV_MOVED;
+}
+
 int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
                 const dtkv_limits_t *limits, dt_buffer_t *reply)
 {
@@ -113,6 +154,9 @@ int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_
         s_reply_place (reply, &route.first);
         s_reply_place (reply, &route.other);
         return DTKV_SPANS_GROUPS;
+    }
+    if (route.has_several && tree->has_level_13) {
+        return s_reply_all_mounts (&tree->mounts, operation, request, limits, reply);
     }
     return route.first.mount ? dtkv_reply_moved (reply, route.first.mount) : 0;
 }

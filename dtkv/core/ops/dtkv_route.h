@@ -14,8 +14,8 @@
 
 struct dtkv_routes;
 
-// 0: it does; nothing is appended. DTKV_MOVED, with [ mount-point, group ]: all its paths go
-// through mount points of one group. DTKV_SPANS_GROUPS, with two of its paths and their groups: no
+// 0: it does; nothing is appended. DTKV_MOVED, with [ mount-point, group, others ? ]: all its
+// paths go through mount points of one group. DTKV_SPANS_GROUPS, with two of its paths and their groups: no
 // group can do it alone. From feature level 11 on, that is DTKV_MOVED if one of the groups is 0,
 // and a request also spans the groups that it reaches (dtkv_reach.h).
 int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,

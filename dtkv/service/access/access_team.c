@@ -9,7 +9,6 @@
 #include "dtkv/service/cluster/admin_quotas.h"
 #include "transport/protocol/protocol_operation.h"
 
-#define MARKERS          "once"
 #define PARTLY_SUSPENDED "partly suspended: revoke both `all` and `create` to suspend it"
 
 #define MARKERS_QUOTA                                                                              \
@@ -228,9 +227,10 @@ static int s_check (s_setup_t *self)
                                "a team cannot be named anyone, and its directory cannot be the "
                                "root or begin with @");
     }
-    if (self->is_new && client_path_is_within (team->directory, dt_text (MARKERS))) {
+    if (self->is_new && client_path_is_within (team->directory, dt_text (ACCESS_TEAM_MARKERS))) {
         return service_refuse (caller, SERVICE_BAD_RANGE,
-                               "the directory " MARKERS " is for the markers of numbered requests; "
+                               "the directory " ACCESS_TEAM_MARKERS
+                               " is for the markers of numbered requests; "
                                "give another --dir");
     }
     s_find_home (self);
@@ -370,7 +370,7 @@ static int s_choose_markers (s_setup_t *self)
     if (self->is_new ? !self->grants : s_has_amounts (team)) {
         return 0;
     }
-    dt_buffer_printf (&self->markers, MARKERS ".%s", team->name);
+    dt_buffer_printf (&self->markers, ACCESS_TEAM_MARKERS ".%s", team->name);
     const dt_bytes_t path = dt_bytes (self->markers.data, self->markers.bytes);
     uint32_t rights;
     bool may = false;
@@ -380,7 +380,7 @@ static int s_choose_markers (s_setup_t *self)
         if (rc == 0 && !may) {
             service_warn (self->caller,
                           "note: %s cannot number its requests until this command is run with the "
-                          "permission admin on " MARKERS ".%s",
+                          "permission admin on " ACCESS_TEAM_MARKERS ".%s",
                           team->name, team->name);
         }
     }
@@ -458,6 +458,12 @@ static int s_prepare_markers (const s_setup_t *self)
     int rc = s_directory (&there);
     rc = rc ? rc : s_read_quota (&there, &(protocol_quota_t){0}, &has_quota);
     rc = rc || has_quota ? rc : s_quota (&there);
+    if (rc == 0 && self->writes && self->home != there.home && self->home != team.group) {
+        service_warn (self->caller,
+                      "note: the team's numbered requests are faster after dtctl move-subtree %.*s "
+                      "--to %" PRIu32,
+                      (int) self->markers.bytes, (const char *) self->markers.data, self->home);
+    }
     dt_buffer_deinit (&there.lines);
     return rc;
 }
@@ -628,4 +634,43 @@ int access_team_show (const access_team_t *team, service_caller_t *caller)
     dt_buffer_deinit (&self.found);
     dt_buffer_deinit (&self.lines);
     return rc ? rc : self.rc;
+}
+
+// --- the markers of teams that move ----------------------------------------------------------------
+
+static void s_add_markers (dt_buffer_t *paths, dt_bytes_t name, dt_bytes_t top)
+{
+    const size_t start = paths->bytes;
+    dt_buffer_printf (paths, ACCESS_TEAM_MARKERS ".%.*s%c", (int) name.bytes,
+                      (const char *) name.data, 0);
+    if (name.bytes >= ACCESS_NAME_BYTES ||
+        s_overlap (dt_text ((const char *) paths->data + start), top)) {
+        paths->bytes = start;
+    }
+}
+
+void access_team_list_markers (service_caller_t *caller, dt_bytes_t top, dt_buffer_t *paths)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    dt_list_t *list = dt_list_open (caller->client, dt_text (DTKV_ACCESS_PATH_WHO), 0, &options);
+    dt_list_item_t item;
+    int code;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+        dt_bytes_t rest = item.node.value, directory;
+        if (s_next_directory (item.node.value, &rest, &directory) &&
+            client_path_is_within (directory, top) &&
+            (directory.bytes == top.bytes ||
+             admin_mounts_group_of (caller->client, directory, &options) ==
+                 admin_mounts_group_of (caller->client, top, &options))) {
+            s_add_markers (paths, item.name, top);
+        }
+    }
+    dt_list_close (&list);
+    const size_t usual = strlen ("teams.");
+    if (code == DT_DENIED && top.bytes > usual && memcmp (top.data, "teams.", usual) == 0) {
+        const dt_bytes_t name = dt_bytes ((const char *) top.data + usual, top.bytes - usual);
+        if (!memchr (name.data, '.', name.bytes)) {
+            s_add_markers (paths, name, top);
+        }
+    }
 }

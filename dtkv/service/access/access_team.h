@@ -18,6 +18,8 @@
                          .disk_max = 1 << 30,                                                      \
                          .warn_percent = PROTOCOL_QUOTA_WARN})
 
+#define ACCESS_TEAM_MARKERS "once" // Each team has a directory there.
+
 enum { ACCESS_TEAM_WORK_MS = 20 }; // The limit work-ms of a new team, unless it has another.
 
 // Everything is borrowed.
@@ -45,5 +47,9 @@ int access_team_check_grant (service_caller_t *caller, uint32_t group, const cha
 
 // Report the parts of the team `name`, or of all teams if that is NULL. Nothing is changed.
 int access_team_show (const access_team_t *team, service_caller_t *caller);
+
+// Append the directories for the markers of the teams at or below `top` and in its group, each with a NUL.
+// They may be missing. A caller that may not read the rules finds only a team whose directory is teams.NAME.
+void access_team_list_markers (service_caller_t *caller, dt_bytes_t top, dt_buffer_t *paths);
 
 #endif // ACCESS_TEAM_H

@@ -6,6 +6,7 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/cluster/cluster_guard.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/access/access_team.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_mounts.h"
@@ -178,6 +179,16 @@ int admin_move_descend (admin_move_t *self, uint32_t start)
     return DT_MOVED;
 }
 
+bool admin_move_lacks_subtree (admin_move_t *self)
+{
+    static const char missing[] = "the path does not exist"; // The refusal has no code of its own.
+    admin_work_t work = {.caller = self->reconciler.caller,
+                         .group = self->reconciler.caller->group};
+    return admin_move_descend (self, admin_work_group_id (&work)) == DT_BAD_CHANGE &&
+           memmem (self->result->message.data, self->result->message.bytes, missing,
+                   strlen (missing));
+}
+
 int admin_move_locate (admin_move_t *self)
 {
     admin_work_t work = {.caller = self->reconciler.caller,
@@ -326,14 +337,17 @@ int admin_move_choose_target (admin_move_t *self)
     return rc;
 }
 
-// Whether the subtree is all that is mounted on its group. That is the outcome of an earlier run.
+// Whether the subtree is all that is mounted on its group, apart from markers. That is the outcome of an
+// earlier run.
 static bool s_is_alone (const cluster_catalog_t *catalog, const cluster_subtree_t *subtree)
 {
     bool is_alone = subtree->holder != 0 && subtree->source != catalog->first_group;
     for (size_t i = 0; is_alone && i < catalog->mounts_count; i++) {
         const cluster_mount_t *mount = &catalog->mounts[i];
-        is_alone = mount->group != subtree->source ||
-                   cluster_subtree_is_at (subtree, mount->path, mount->path_bytes);
+        is_alone =
+            mount->group != subtree->source ||
+            strncmp (mount->path, ACCESS_TEAM_MARKERS ".", sizeof ACCESS_TEAM_MARKERS) == 0 ||
+            cluster_subtree_is_at (subtree, mount->path, mount->path_bytes);
     }
     return is_alone;
 }

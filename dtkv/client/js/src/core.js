@@ -539,9 +539,12 @@ export class Core {
   /** It did nothing, since what it is about lives elsewhere. False: that is the answer. @param {Call} call @param {Reply} reply */
   #moved(call, reply) {
     const { session, group } = call.request;
-    this.places.learn(toText(reply.body[0]), reply.body[1]);
+    const [first, target, others] = reply.body;
+    for (const mount of Array.isArray(others) ? [first, ...others] : [first]) {
+      this.places.learn(toText(mount), target);
+    }
     if (session || group) return false;
-    this.#hop(call, reply.body[1]);
+    this.#hop(call, target);
     return true;
   }
 

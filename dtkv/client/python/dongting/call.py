@@ -388,8 +388,9 @@ class Call:
         if reply.code >= 64 and self.perhaps:
             return None  # a group that is gone cannot say whether it did what was asked for before
         if reply.code == MOVED:
-            mount, group = reply.body[:2]
-            engine.places.learn(to_value(mount), group)
+            first, group, others = [*reply.body, None][:3]
+            for mount in [first, *others] if isinstance(others, list) else [first]:
+                engine.places.learn(to_value(mount), group)
             self.led = bool(group)
             self.refusal = SWITCHING if self.hops >= HOPS_AT_ONCE else ""
             target = group or self.home
