@@ -21,7 +21,8 @@ add_library (dt_client_objects OBJECT
     calls/client_count.c calls/client_diff.c calls/client_handover.c calls/client_patch.c calls/client_send.c
     calls/client_list.c calls/client_lock_call.c calls/client_mount.c calls/client_past.c calls/client_range.c
     calls/client_past_list.c calls/client_past_log.c
-    calls/client_path.c calls/client_seek.c calls/client_track.c calls/client_typed.c calls/client_walk.c
+    calls/client_path.c calls/client_seek.c calls/client_track.c calls/client_typed.c calls/client_types_cache.c
+    calls/client_walk.c
     calls/client_sync.c calls/client_temp.c calls/client_topic.c calls/client_topic_list.c calls/client_txn.c
     calls/client_publisher.c calls/client_reader.c calls/client_versions.c calls/client_versions_parts.c calls/client_work.c
     calls/client_named.c calls/client_partitioned.c calls/client_producer.c calls/client_producer_call.c calls/client_timer.c

@@ -17,6 +17,7 @@ import lib  # noqa: E402
 from lib import check_equal  # noqa: E402
 from mirror_readers import LANGUAGES, Reader  # noqa: E402
 from helpers.commands import run  # noqa: E402
+from helpers.console import Http  # noqa: E402
 from helpers.http_api import PORT, Documents  # noqa: E402
 
 # The key's type, what is written, and its plain form. None: it does not fit, and stays the text that was written.
@@ -237,6 +238,36 @@ def test_the_libraries_set_types_and_marks(workspace):
             )
             check_equal((store.count(b), store.count(c)), (2, 1))
             check_equal([x.name for x in store.list(b, limit=1, types=False)], ["k"])
+
+
+def test_large_types_are_read_again_once_they_have_changed(workspace):
+    def types(member):
+        return json.dumps({member: [f"k{number:06}" for number in range(5000)]})
+
+    def listed(directory, member):
+        return "k000001" in json.loads(store.get(f"{directory}.%types")).get(member, [])
+
+    node = workspace.node(console=PORT)
+    with connect(node.endpoint) as store:
+        for language in LANGUAGES:
+            typed = line("put_typed", f"{language}.k000001", value="1", type="number")
+            retyped = line("put", f"{language}.%types", value=types("boolean"))
+            store.put(f"{language}.%types", types("number"))
+            lines = [typed, typed, retyped, typed]
+            check_equal(answers(workspace, language, node.endpoint, lines), [True] * 4)
+            check_equal((listed(language, "number"), listed(language, "boolean")), (True, False))
+
+        console = Http(node)
+        for member, stored in ("boolean", "true"), ("number", "1"), ("boolean", "true"):
+            store.put("http.%types", types(member))
+            for _ in range(4):
+                console.put("/v1/keys/http/k000001", b"1")
+                check_equal(store.get_text("http.k000001"), stored)
+        for member in "number", "boolean":
+            store.put("http.%types", types(member))
+            for _ in range(2):
+                console.put("/v1/keys/http/k000001?type=number", b"1")
+                check_equal(listed("http", "number"), True)
 
 
 def test_concurrent_writers_lose_no_type_behind_a_mount_point(workspace):

@@ -66,7 +66,7 @@ int main (int count, char **arguments)
     if (dt_client_open (&client, &options, NULL, 0)) {
         return 1;
     }
-    for (char text[1000]; fgets (text, sizeof text, stdin);) {
+    for (char text[100000]; fgets (text, sizeof text, stdin);) {
         json_t *line = json_loads (text, 0, NULL), *answer = s_call (client, line);
         json_dumpf (answer, stdout, JSON_ENCODE_ANY);
         puts ("");

@@ -5,6 +5,7 @@
 #include "base/dt_pause_posix.h"
 #include "base/dt_text.h"
 #include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/calls/client_types_cache.h"
 #include "dtkv/client/dt_client_typed.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_refuse.h"
@@ -29,6 +30,8 @@ typedef struct {
     dt_buffer_t path;    // Of a part.
     size_t prefix_bytes; // Of that path: the directory and its dot.
     protocol_types_t table;
+    dt_buffer_t indexes; // Of the parts.
+    bool is_recalled;    // The parts were not read.
 } s_attempt_t;
 
 static uint32_t s_left_ms (const s_attempt_t *self)
@@ -83,20 +86,34 @@ static int s_locate (s_attempt_t *self, const s_change_t *change, dt_bytes_t *na
     return DT_SUCCESS;
 }
 
-static int s_read_parts (s_attempt_t *self)
+static dt_bytes_t s_prefix (const s_attempt_t *self)
 {
-    for (size_t part = 0; !protocol_types_is_too_large (&self->table); part++) {
-        const dt_bytes_t path = s_part_path (self, part);
-        dt_node_t node;
-        const int code = s_get (self, path, &node);
-        if (code) {
-            dt_txn_if_absent (self->txn, path);
-            return code == DT_NOT_FOUND ? DT_SUCCESS : code;
-        }
-        dt_txn_if_modify_index (self->txn, path, node.meta.modify_index);
-        (void) protocol_types_add_part (&self->table, node.value.data, node.value.bytes);
+    return dt_bytes (self->path.data, self->prefix_bytes);
+}
+
+static protocol_traits_t s_changed (const s_change_t *change, protocol_traits_t old)
+{
+    const unsigned marks = protocol_traits_marks (old) | change->marks;
+    return change->sets_type
+               ? protocol_traits (change->type, marks & ~(unsigned) PROTOCOL_MARK_BARE)
+               : protocol_traits (protocol_traits_type (old), marks);
+}
+
+// The parts are needed only to change them.
+static int s_find_parts (s_attempt_t *self, const s_change_t *change, dt_bytes_t name)
+{
+    protocol_traits_t old;
+    self->is_recalled =
+        client_types_recall (self->client, s_prefix (self), name, &old, &self->indexes) &&
+        s_changed (change, old) == old;
+    if (self->is_recalled) {
+        return DT_SUCCESS;
     }
-    return DT_SUCCESS;
+    dt_buffer_clear (&self->indexes);
+    const dt_call_options_t options = {.group = self->options.group,
+                                       .timeout_ms = s_left_ms (self)};
+    return client_types_read (self->client, s_prefix (self), options, &self->table, &self->indexes,
+                              &self->result);
 }
 
 static void s_write_part (void *user, size_t part, const void *json, size_t bytes)
@@ -113,14 +130,11 @@ static void s_add_writes (s_attempt_t *self, const s_change_t *change, dt_bytes_
                           size_t bytes_max)
 {
     const protocol_traits_t old = protocol_types_traits (&self->table, name.data, name.bytes);
-    const unsigned marks = protocol_traits_marks (old) | change->marks;
-    const protocol_traits_t traits =
-        change->sets_type ? protocol_traits (change->type, marks & ~(unsigned) PROTOCOL_MARK_BARE)
-                          : protocol_traits (protocol_traits_type (old), marks);
+    const protocol_traits_t traits = s_changed (change, old);
     if (change->value) {
         dt_txn_put (self->txn, change->path, *change->value, self->options.flags);
     }
-    if (traits != old) {
+    if (traits != old && !self->is_recalled) {
         protocol_types_set_traits (&self->table, name.data, name.bytes, traits);
         protocol_types_write (&self->table, bytes_max, false, s_write_part, self);
     }
@@ -132,10 +146,13 @@ static int s_try (s_attempt_t *self, const s_change_t *change, bool *holds)
     dt_bytes_t name;
     dt_limits_t limits;
     int code = s_locate (self, change, &name);
-    code = code ? code : s_read_parts (self);
+    code = code ? code : s_find_parts (self, change, name);
     code = code ? code : dt_client_limits (self->client, &limits);
     if (code) {
         return code;
+    }
+    if (!protocol_types_is_too_large (&self->table)) {
+        client_types_require (s_prefix (self), &self->indexes, self->txn);
     }
     const bool is_editable =
         protocol_types_is_editable (&self->table, name.bytes, limits.value_bytes_max);
@@ -177,14 +194,20 @@ static int s_commit (dt_client_t *client, const s_change_t *change, const dt_cal
         s_attempt_t attempt = {client, options, deadline_ms, .txn = dt_txn_new ()};
         bool holds = true;
         const int code = s_try (&attempt, change, &holds);
+        if (!holds) {
+            client_types_forget (client);
+        } else if (dt_code_is_success (code)) {
+            client_types_keep (client, s_prefix (&attempt), &attempt.table, &attempt.indexes);
+        }
         dt_txn_destroy (&attempt.txn);
+        dt_buffer_deinit (&attempt.indexes);
         dt_buffer_deinit (&attempt.path);
         protocol_types_deinit (&attempt.table);
         if (holds) {
             return client_return_result (code, &attempt.result, result_p);
         }
         dt_result_free (&attempt.result);
-        dt_pause_ms (randombytes_uniform (PAUSE_MS_MAX));
+        dt_pause_ms (attempt.is_recalled ? 0 : randombytes_uniform (PAUSE_MS_MAX));
     } while (client_now_ms () < deadline_ms);
     return client_return_failure (DT_BUSY, NULL, result_p);
 }

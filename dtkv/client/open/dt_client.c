@@ -9,6 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_env_posix.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_types_cache.h"
 #include "dtkv/client/connection/client_fork.h"
 #include "dtkv/client/coordination/client_objects.h"
 #include "dtkv/client/dt_client_poll.h"
@@ -139,6 +140,7 @@ static void s_free_memory (dt_client_t *self)
     free (self->due_ms);
     client_sessions_deinit (self);
     client_places_deinit (&self->places);
+    client_types_forget (self);
     dt_buffer_deinit (&self->route_text);
     free (self->groups);
     free (self);

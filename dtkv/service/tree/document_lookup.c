@@ -1,5 +1,6 @@
 #include "dtkv/service/tree/document_lookup.h"
 
+#include "dtkv/client/calls/client_types_cache.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/config/config_cost.h"
 #include "dtkv/config/config_format.h"
@@ -81,6 +82,7 @@ static void s_note (void *user, protocol_type_t member, const void *name, size_t
 void document_lookup_give (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t part)
 {
     s_reading_t reading = {self, prefix, s_names (self, prefix)};
+    self->read_bytes += part.bytes;
     if (part.bytes > 0 && json_is_object (reading.names) &&
         !protocol_types_read (part.data, part.bytes, s_note, &reading) &&
         memmem (part.data, part.bytes, "\"secret\"", strlen ("\"secret\""))) {
@@ -89,13 +91,20 @@ void document_lookup_give (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_
     (void) json_object_deln (self->waiting, prefix.bytes ? prefix.data : "", prefix.bytes);
 }
 
-int document_lookup_ask (document_lookup_t *self, const dt_bytes_t *paths, size_t count,
-                         dt_result_t **result_p)
+static dt_call_options_t s_options (const document_lookup_t *self)
 {
     service_caller_t *caller = self->caller;
     const uint32_t share_ms = caller->timeout_ms / 4;
     dt_call_options_t options = caller->options (caller, 0);
     options.timeout_ms = share_ms && share_ms < PATIENCE_MS ? share_ms : PATIENCE_MS;
+    return options;
+}
+
+int document_lookup_ask (document_lookup_t *self, const dt_bytes_t *paths, size_t count,
+                         dt_result_t **result_p)
+{
+    service_caller_t *caller = self->caller;
+    dt_call_options_t options = s_options (self);
     for (;;) {
         options.read_mode = self->is_stale ? DT_READ_STALE : options.read_mode;
         dt_result_free (result_p);
@@ -179,4 +188,20 @@ bool document_lookup_get (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t
     const json_t *names = s_names (self, prefix);
     *traits = (protocol_traits_t) json_integer_value (document_map_get (names, name));
     return json_is_object (names) && self->cost <= self->caller->room->bytes_max;
+}
+
+void document_lookup_one (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t name)
+{
+    dt_client_t *client = self->caller->client;
+    const dt_call_options_t options = s_options (self);
+    protocol_traits_t traits;
+    dt_buffer_t indexes = {0};
+    if (client_types_confirm (client, prefix, name, &options, &traits, &indexes)) {
+        json_t *names = s_names (self, prefix);
+        document_map_set (&names, name, json_integer (traits));
+        document_lookup_give (self, prefix, dt_bytes (NULL, 0));
+    } else if (document_lookup_get (self, prefix, name, &traits) && !self->is_stale) {
+        client_types_note_read (client, prefix, self->read_bytes, &options);
+    }
+    dt_buffer_deinit (&indexes);
 }

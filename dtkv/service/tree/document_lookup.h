@@ -14,8 +14,9 @@ typedef struct {
     bool is_stale; // No quorum has answered, so only the node's own replica is asked.
     // Owned. For each prefix, the traits of the wanted and of the secret names; or null if unknown.
     json_t *directories;
-    json_t *waiting; // Owned: the prefixes that have not been read yet.
-    size_t cost;     // The memory of the secret names.
+    json_t *waiting;   // Owned: the prefixes that have not been read yet.
+    size_t cost;       // The memory of the secret names.
+    size_t read_bytes; // Of all parts.
     bool reads_orders;
     json_t *orders; // Owned. For each prefix with an order, a map of its first 1,000 names.
     json_t *denied; // Owned: the prefixes whose types the caller may not read.
@@ -38,5 +39,9 @@ int document_lookup_ask (document_lookup_t *self, const dt_bytes_t *paths, size_
 
 // Take a directory for read, and add one of its parts, which may be empty.
 void document_lookup_give (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t part);
+
+// Read a directory for the sake of one name, with the help of client_types_cache.h. The directory may then
+// seem to list nothing else.
+void document_lookup_one (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t name);
 
 #endif // DOCUMENT_LOOKUP_H

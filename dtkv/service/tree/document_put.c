@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "dtkv/client/calls/client_types_cache.h"
 #include "dtkv/config/config_format.h"
 #include "dtkv/config/config_repeats.h"
 #include "dtkv/service/tree/document_marks.h"
@@ -183,6 +184,9 @@ static int s_put_one (service_caller_t *caller, dt_bytes_t path, dt_bytes_t *val
     document_lookup_t lookup = {.caller = caller};
     protocol_traits_t traits = 0;
     document_put_announce (&lookup, path);
+    if (s_can_have_type (path)) {
+        document_lookup_one (&lookup, document_prefix (path), document_segment (path));
+    }
     *value = document_put_value (&lookup, path, *value, buffer);
     if (s_can_have_type (path)) {
         (void) document_lookup_get (&lookup, document_prefix (path), document_segment (path),
@@ -224,15 +228,36 @@ int document_choice_value (const document_choice_t *self, service_caller_t *call
     return 0;
 }
 
+static protocol_traits_t s_chosen (const document_choice_t *self, protocol_traits_t old)
+{
+    const unsigned cleared = self->clears_marks | (self->sets_type ? PROTOCOL_MARK_BARE : 0);
+    return protocol_traits (self->sets_type ? self->type : protocol_traits_type (old),
+                            (protocol_traits_marks (old) | self->sets_marks) & ~cleared);
+}
+
+// If the name is known to have the chosen traits already, only add the conditions.
+static bool s_plan_unchanged (const document_choice_t *self, service_caller_t *caller,
+                              dt_bytes_t prefix, dt_bytes_t name, dt_txn_t *txn)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    protocol_traits_t old;
+    dt_buffer_t indexes = {0};
+    const bool is_unchanged =
+        client_types_confirm (caller->client, prefix, name, &options, &old, &indexes) &&
+        s_chosen (self, old) == old;
+    if (is_unchanged) {
+        client_types_require (prefix, &indexes, txn);
+    }
+    dt_buffer_deinit (&indexes);
+    return is_unchanged;
+}
+
 static int s_choose (const document_choice_t *self, service_caller_t *caller,
                      document_types_t *types, dt_bytes_t name)
 {
     protocol_types_t *table = &types->table;
-    const protocol_traits_t old = protocol_types_traits (table, name.data, name.bytes);
-    const unsigned cleared = self->clears_marks | (self->sets_type ? PROTOCOL_MARK_BARE : 0);
     const protocol_traits_t traits =
-        protocol_traits (self->sets_type ? self->type : protocol_traits_type (old),
-                         (protocol_traits_marks (old) | self->sets_marks) & ~cleared);
+        s_chosen (self, protocol_types_traits (table, name.data, name.bytes));
     protocol_types_set_traits (table, name.data, name.bytes, traits);
     if (protocol_types_traits (table, name.data, name.bytes) != traits) {
         return service_refuse (caller, SERVICE_INVALID,
@@ -264,15 +289,20 @@ int document_choice_plan (const document_choice_t *self, service_caller_t *calle
     dt_buffer_t own = {0};
     document_types_t types = {.prefix = self->is_directory ? document_own_prefix (&own, path)
                                                            : document_prefix (path)};
+    const dt_bytes_t name =
+        self->is_directory ? dt_text (PROTOCOL_TYPES_SELF) : document_segment (path);
+    if (s_plan_unchanged (self, caller, types.prefix, name, txn)) {
+        dt_buffer_deinit (&own);
+        return 0;
+    }
     dt_result_t *result = NULL;
     const int code = document_types_read (&types, caller, &result);
-    const int rc = code ? caller->fail (caller, path, code, result)
-                        : s_choose (self, caller, &types,
-                                    self->is_directory ? dt_text (PROTOCOL_TYPES_SELF)
-                                                       : document_segment (path));
+    const int rc =
+        code ? caller->fail (caller, path, code, result) : s_choose (self, caller, &types, name);
     if (rc == 0) {
         document_types_require (&types, txn);
         document_types_put (&types, caller->limits.value_bytes_max, txn);
+        client_types_keep (caller->client, types.prefix, &types.table, &types.indexes);
     }
     dt_result_free (&result);
     document_types_deinit (&types);

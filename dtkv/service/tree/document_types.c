@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_types_cache.h"
 #include "dtkv/config/config_cost.h"
 
 void document_map_set (json_t **map, dt_bytes_t name, json_t *value)
@@ -128,15 +129,7 @@ static void s_write_part (void *user, size_t part, const void *json, size_t byte
 
 void document_types_require (const document_types_t *self, dt_txn_t *txn)
 {
-    dt_buffer_t path = {0};
-    const size_t count = self->table.parts.bytes;
-    for (size_t part = 0; part < count; part++) {
-        uint64_t index;
-        memcpy (&index, self->indexes.data + part * sizeof index, sizeof index);
-        dt_txn_if_modify_index (txn, document_types_path (&path, self->prefix, part), index);
-    }
-    dt_txn_if_absent (txn, document_types_path (&path, self->prefix, count));
-    dt_buffer_deinit (&path);
+    client_types_require (self->prefix, &self->indexes, txn);
 }
 
 void document_types_put (const document_types_t *self, size_t bytes_max, dt_txn_t *txn)

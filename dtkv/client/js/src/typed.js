@@ -62,8 +62,49 @@ function edited(old, name, { joins, leaves }, bytesMax) {
   return texts;
 }
 
-/** One attempt's transaction. @param {(path: string) => Promise<any>} stat @param {Change} change @param {number} bytesMax */
-async function plan(stat, change, bytesMax) {
+/** The parts of one directory. They may be out of date, so they are used only with their conditions. */
+class Known {
+  /** @type {Part[]} */ parts = [];
+  /** @type {Condition[]} */ conditions = [];
+  /** @type {Map<string, Set<string>>} */ #names = new Map();
+
+  /** @param {string} prefix */
+  constructor(prefix) {
+    this.prefix = prefix;
+  }
+
+  /** @param {(path: string) => Promise<any>} stat */
+  async read(stat) {
+    for (;;) {
+      const path = partPath(this.prefix, this.parts.length);
+      const node = await stat(path);
+      this.conditions.push(node ? { path, index: node.modifyIndex } : { path, exists: false });
+      if (!node) return this;
+      this.parts.push(parseTypes(path, node.value && isUtf8(node.value) && toText(node.value)));
+    }
+  }
+
+  /** @param {string} name @param {Change} change */
+  agrees(name, { joins, leaves }) {
+    /** @param {string} member */
+    const lists = (member) => {
+      const names =
+        this.#names.get(member) ?? new Set(this.parts.flatMap((part) => namesIn(part, member)));
+      this.#names.set(member, names);
+      return names.has(name);
+    };
+    return !leaves.some(lists) && joins.every(lists);
+  }
+}
+
+/** @type {WeakMap<object, Known>} */
+const lastKnown = new WeakMap();
+
+/**
+ * One attempt's transaction, and the parts unless it changes them.
+ * @param {(path: string) => Promise<any>} stat @param {Change} change @param {number} bytesMax @param {Known} [last]
+ */
+async function plan(stat, change, bytesMax, last) {
   const { path, put } = change;
   /** @type {Condition[]} */ const conditions = [];
   let prefix = path.slice(0, path.lastIndexOf('.') + 1);
@@ -75,23 +116,22 @@ async function plan(stat, change, bytesMax) {
     if (path) conditions.push({ path, createIndex: node.createIndex });
     if (node.directory) [prefix, name] = [path && `${path}.`, '.'];
   }
-  const old = [];
-  for (;;) {
-    const at = partPath(prefix, old.length);
-    const node = await stat(at);
-    conditions.push(node ? { path: at, index: node.modifyIndex } : { path: at, exists: false });
-    if (!node) break;
-    old.push(parseTypes(at, node.value && isUtf8(node.value) && toText(node.value)));
-  }
-  const texts = edited(old, name, change, bytesMax);
+  const known =
+    last?.prefix === prefix && last.agrees(name, change)
+      ? last
+      : await new Known(prefix).read(stat);
   const then = put ? [put] : [];
+  const branches = { if: [...conditions, ...known.conditions], then };
+  if (known.agrees(name, change)) return { branches, known };
+  const old = known.parts;
+  const texts = edited(old, name, change, bytesMax);
   for (let i = 0; i < Math.max(old.length, texts.length); i++) {
     if (!texts[i]) then.push(op.remove(partPath(prefix, i)));
     else if (!old[i] || texts[i] !== encoded(old[i])) {
       then.push(op.put(partPath(prefix, i), texts[i]));
     }
   }
-  return { if: conditions, then };
+  return { branches };
 }
 
 /** @param {Context} context @param {Change} change @param {any} options */
@@ -109,15 +149,19 @@ async function commit({ store, timeout, valueMax }, change, options) {
     encoding: null,
   });
   do {
-    const branches = await plan(
+    const last = lastKnown.get(store);
+    const { branches, known } = await plan(
       (path) => store.stat(path, request()),
       change,
       Math.min(PART_BYTES, valueMax),
+      last,
     );
     const guarding = guard.length && branches.then.length ? { guard } : {};
     const outcome = await store.transaction(branches, { ...request(), ...guarding });
+    if (outcome.succeeded && known) lastKnown.set(store, known);
+    else lastKnown.delete(store);
     if (outcome.succeeded) return outcome.results[0];
-    await sleep(Math.random() * PAUSE_MS);
+    if (!known || known !== last) await sleep(Math.random() * PAUSE_MS);
   } while (performance.now() < deadline);
   throw new DongtingError(codes.BUSY, `the types beside ${shown} keep changing`);
 }

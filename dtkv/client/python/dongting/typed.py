@@ -2,7 +2,8 @@
 
 import json
 import random
-from typing import Any, Dict, List, Literal, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Dict, List, Literal, NamedTuple, Optional, Sequence, Set, Tuple
+from weakref import WeakKeyDictionary
 
 from . import operations as do
 from .arguments import Duration, to_flag
@@ -25,6 +26,25 @@ class _Change(NamedTuple):
     put: Optional[do.Request[int]]  # None: the path must exist, and keeps its value
     joins: Sequence[str]  # the members of `%types` that must list the name
     leaves: Sequence[str] = ()  # and those that must not
+
+
+class _Known:
+    """The parts of one directory. They may be out of date, so they are used only with their conditions."""
+
+    def __init__(self, prefix: str) -> None:
+        self.prefix = prefix
+        self.parts: List[Part] = []
+        self.conditions: List[do.If] = []
+        self._names: Dict[str, Set[str]] = {}
+
+    def agrees(self, name: str, change: _Change) -> bool:
+        for member in {*change.joins, *change.leaves} - self._names.keys():
+            self._names[member] = {each for part in self.parts for each in _names(part, member)}
+        listed = {member for member, names in self._names.items() if name in names}
+        return listed.issuperset(change.joins) and listed.isdisjoint(change.leaves)
+
+
+_last: "WeakKeyDictionary[Engine, _Known]" = WeakKeyDictionary()
 
 
 def _part_path(prefix: str, number: int) -> str:
@@ -68,18 +88,32 @@ class _Attempt:
         self._engine, self._deadline = engine, deadline
         self._options = options._replace(stale=None, min_index=0)
         self._conditions: List[do.If] = []
+        self.has_read = False
 
     async def commit(self, change: _Change) -> do.Outcome:
         prefix, name = await self._locate(change)
-        old = await self._read_parts(prefix)
+        known = _last.get(self._engine)
+        self.has_read = not (known and known.prefix == prefix and known.agrees(name, change))
+        if self.has_read or not known:
+            known = await self._read_parts(prefix)
+        writes = [] if known.agrees(name, change) else self._edits(known, name, change)
+        puts = [] if change.put is None else [change.put]
+        outcome = await self._do(do.transaction(self._conditions + known.conditions, puts + writes))
+        if outcome.succeeded and not writes:
+            _last[self._engine] = known
+        else:
+            _last.pop(self._engine, None)
+        return outcome
+
+    def _edits(self, known: _Known, name: str, change: _Change) -> List[do.Request[Any]]:
+        old, prefix = known.parts, known.prefix
         bytes_max = min(PART_BYTES, self._engine.links.limits.get("value_bytes_max", PART_BYTES))
         new = _edited(old, name, change, bytes_max)
-        writes: List[do.Request[Any]] = [] if change.put is None else [change.put]
+        writes: List[do.Request[Any]] = []
         for number, part in enumerate(new):
             if [part] != old[number : number + 1]:
                 writes.append(do.put(_part_path(prefix, number), _encoded(part)))
-        writes += [do.remove(_part_path(prefix, number)) for number in range(len(new), len(old))]
-        return await self._do(do.transaction(self._conditions, writes))
+        return writes + [do.remove(_part_path(prefix, n)) for n in range(len(new), len(old))]
 
     async def _do(self, request: do.Request[do.T]) -> do.T:
         left = max(self._deadline - self._engine.kernel.now, 0.001)
@@ -99,28 +133,31 @@ class _Attempt:
         directory, dot, name = path.rpartition(".")
         return directory + dot, name
 
-    async def _read_parts(self, prefix: str) -> List[Part]:
-        parts: List[Part] = []
+    async def _read_parts(self, prefix: str) -> _Known:
+        known = _Known(prefix)
         while True:
-            path = _part_path(prefix, len(parts))
+            path = _part_path(prefix, len(known.parts))
             try:
                 node = await self._do(do.node(path))
             except NotFound:
-                self._conditions.append(do.If.absent(path))
-                return parts
-            self._conditions.append(do.If.modified(path, node.modified))
-            parts.append(parse_types(path, node.value))
+                known.conditions.append(do.If.absent(path))
+                return known
+            known.conditions.append(do.If.modified(path, node.modified))
+            known.parts.append(parse_types(path, node.value))
 
 
 async def _commit(engine: Engine, options: Options, change: _Change) -> do.Outcome:
     if change.path.startswith("@") or is_types_key(change.path):
         raise ValueError(f"{change.path!r} cannot have a type or a mark")
     deadline = engine.kernel.now + options.timeout
-    while not (outcome := await _Attempt(engine, options, deadline).commit(change)).succeeded:
-        await engine.kernel.sleep(random.uniform(0, PAUSE_S))
+    while True:
+        attempt = _Attempt(engine, options, deadline)
+        if (outcome := await attempt.commit(change)).succeeded:
+            return outcome
+        if attempt.has_read:
+            await engine.kernel.sleep(random.uniform(0, PAUSE_S))
         if engine.kernel.now >= deadline:
             raise error_of(BUSY, f"the types beside {change.path!r} keep changing")
-    return outcome
 
 
 async def put_typed(
