@@ -38,7 +38,13 @@ bool dt_utf8_is_valid (const void *data, size_t bytes)
 {
     const uint8_t *place = data;
     while (bytes > 0) {
-        size_t length = *place < 0x80 ? 1 : dt_utf8_length (place, bytes);
+        uint64_t word = UINT64_MAX;
+        if (bytes >= sizeof word) {
+            memcpy (&word, place, sizeof word);
+        }
+        size_t length = !(word & 0x8080808080808080) ? sizeof word
+                        : *place < 0x80              ? 1
+                                                     : dt_utf8_length (place, bytes);
         if (length == 0) {
             return false;
         }

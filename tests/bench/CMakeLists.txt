@@ -27,6 +27,8 @@ foreach (peer module IN ZIP_LISTS peers modules)
     endif ()
 endforeach ()
 
+dt_program (features_bench SOURCES features/features.c LINK dt_client)
+
 dt_program (counter_bench SOURCES counter_bench.c counter_bench_dongting.c ../node/counter_machine.c LINK dongting_engine)
 pkg_check_modules (PEER_raft QUIET IMPORTED_TARGET raft>=0.15 libuv)
 if (PEER_raft_FOUND)

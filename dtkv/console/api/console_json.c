@@ -17,9 +17,11 @@
 
 json_t *console_json_bytes (dt_bytes_t bytes)
 {
-    json_t *text = json_stringn (bytes.bytes ? bytes.data : "", bytes.bytes); // NULL: no UTF-8
-    if (text) {
-        return json_pack ("{s:o}", "text", text);
+    if (dt_utf8_is_valid (bytes.data, bytes.bytes)) {
+        json_t *self = json_object ();
+        json_object_set_new_nocheck (
+            self, "text", json_stringn_nocheck (bytes.bytes ? bytes.data : "", bytes.bytes));
+        return self;
     }
     dt_buffer_t digits = {0};
     dt_base64_write (&digits, bytes.data, bytes.bytes);
@@ -53,6 +55,16 @@ static int s_append (const char *text, size_t bytes, void *buffer)
     return 0;
 }
 
+// Whether none of eight bytes is a quote, a backslash or a control character.
+static bool s_is_plain_word (const char *text)
+{
+    const uint64_t ones = UINT64_MAX / 255;
+    uint64_t word;
+    memcpy (&word, text, sizeof word);
+    const uint64_t quotes = word ^ ones * '"', backslashes = word ^ ones * '\\';
+    return !(((word - ones * ' ') | (quotes - ones) | (backslashes - ones)) & ~word & ones * 0x80);
+}
+
 void console_json_append_text (dt_buffer_t *out, const char *text, size_t bytes)
 {
     enum { BLOCK_BYTES = 1024 };
@@ -63,8 +75,13 @@ void console_json_append_text (dt_buffer_t *out, const char *text, size_t bytes)
     for (size_t at = 0; at < bytes;) {
         const size_t end = bytes - at < BLOCK_BYTES ? bytes : at + BLOCK_BYTES;
         uint8_t *to = dt_buffer_reserve (out, 6 * (end - at));
-        for (; at < end; at++) {
-            const uint8_t byte = (uint8_t) text[at];
+        while (at < end) {
+            if (end - at >= 8 && s_is_plain_word (text + at)) {
+                to = mempcpy (to, text + at, 8);
+                at += 8;
+                continue;
+            }
+            const uint8_t byte = (uint8_t) text[at++];
             if (names[byte]) {
                 *to++ = '\\';
                 *to++ = (uint8_t) names[byte];
@@ -86,13 +103,27 @@ void console_json_append_text (dt_buffer_t *out, const char *text, size_t bytes)
     dt_buffer_append (out, "\"", 1);
 }
 
+static void s_write_integer (dt_buffer_t *out, json_int_t number)
+{
+    char digits[24], *const end = digits + sizeof digits, *first = end;
+    uint64_t rest = number < 0 ? -(uint64_t) number : (uint64_t) number;
+    do {
+        *--first = (char) ('0' + rest % 10);
+        rest /= 10;
+    } while (rest > 0);
+    dt_buffer_append (out, "-", number < 0);
+    dt_buffer_append (out, first, (size_t) (end - first));
+}
+
 // The same text as jansson's, which takes 100 ms for a MiB of control characters.
 static void s_write (dt_buffer_t *out, json_t *json)
 {
     if (json_is_string (json)) {
         console_json_append_text (out, json_string_value (json), json_string_length (json));
     } else if (json_is_integer (json)) {
-        dt_buffer_printf (out, "%" JSON_INTEGER_FORMAT, json_integer_value (json));
+        s_write_integer (out, json_integer_value (json));
+    } else if (json_is_null (json)) {
+        dt_buffer_append (out, "null", strlen ("null"));
     } else if (json_is_array (json)) {
         dt_buffer_append (out, "[", 1);
         for (size_t i = 0; i < json_array_size (json); i++) {
