@@ -9,6 +9,7 @@ dt_program (event_bench SOURCES event_bench.c LINK dt_bench dt_dtkv_core)
 dt_program (kv_core_bench SOURCES kv_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
 dt_program (step_core_bench SOURCES step_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
 dt_program (entry_bench SOURCES entry_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
+dt_program (queue_core_bench SOURCES queue_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
 dt_program (watch_core_bench SOURCES watch_core_bench.c core_bench.c ../dtkv/dtkv_watch_local.c
     LINK dt_dtkv_core dt_base_posix)
 dt_program (snapshot_bench
