@@ -35,16 +35,12 @@ dtkv_facts_t dtkv_facts_copy (const dtkv_facts_t *self)
     return copy;
 }
 
+// The search does not branch on its comparisons, because those of hashes cannot be predicted.
 size_t dtkv_facts_before (const dtkv_facts_t *self, uint64_t id)
 {
     size_t low = 0;
-    for (size_t high = self->count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (self->items[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
+    for (size_t count = self->count; count > 0; count /= 2) {
+        low += (self->items[low + count / 2].id < id) * (count - count / 2);
     }
     return low;
 }
