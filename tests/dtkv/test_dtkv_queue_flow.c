@@ -309,6 +309,54 @@ START_TEST (each_parked_message_runs_once_and_in_order)
 }
 END_TEST
 
+// The first held job is acknowledged, failed, rejected or released.
+static void s_settle_any (dt_random_t *random)
+{
+    const dtkv_job_t *job = dtkv_jobs_find (&s_queue ()->jobs, PROTOCOL_JOB_HELD, 0);
+    if (job) {
+        const int action = dt_random_below (random, 4) ? 0 : (int) dt_random_below (random, 4);
+        APPLY (SETTLE, SUCCESS, "['a.q' %" PRIu64 " %d %" PRIu64 "]", job->token, action,
+               job->offset);
+    }
+}
+
+// The store's check compares the index and the review with what follows from the jobs.
+START_TEST (the_index_and_the_review_follow_every_change)
+{
+    dt_random_t random;
+    dt_random_init (&random, (uint64_t) _i);
+    const int keys = (int[]){3, 40, 400, 40}[_i];
+    int reviewed = 0;
+    SET ("%d 1]]", _i == 3);
+    s_publish (6000, 0, keys);
+    for (int step = 0; step < 1500; step++) {
+        const int choice = (int) dt_random_below (&random, 200);
+        const int number = (int) dt_random_below (&random, 1000);
+        if (choice < 10) {
+            s_publish (1 + (uint32_t) number % 50, number % (2 * keys), keys);
+        } else if (choice < 12) {
+            APPLY (QUEUE_SET, SUCCESS_OVERWRITE, "['a.q' 2 [nil nil nil nil %d]]", 1 + number % 60);
+        } else if (choice < 14) {
+            APPLY (TOPIC_TRIM, SUCCESS, "['a' %" PRIu64 "]",
+                   s_topic ()->first + (uint64_t) number / 4);
+        } else if (choice < 15) {
+            kv_clock (s_kv (), s_now_ms () + (number < 200 ? 3 * HOUR_MS : 5000));
+        } else if (choice < 20) {
+            (void) s_cancel ((int) s_topic ()->first + 3 * number);
+        } else if (choice < 30) {
+            (void) s_lead_once ();
+        } else if (choice < 90) {
+            (void) s_take (number < 900 ? 1 : 10, number % 2 * HOUR_MS);
+        } else {
+            s_settle_any (&random);
+        }
+        dtkv_store_check (s_kv ()->store);
+        reviewed += s_queue ()->flow.review.is_current && s_queue ()->jobs.index;
+    }
+    ck_assert_int_gt (reviewed, 500);
+}
+END_TEST
+
 START_TEST (parked_messages_that_are_trimmed_count_as_missed)
 {
     SET ("0 1]]");
@@ -578,6 +626,7 @@ int main (void)
     tcase_add_test (tcase, a_queue_that_cannot_look_further_says_so);
     tcase_add_loop_test (tcase, a_small_key_gets_its_turns_behind_a_large_backlog, 0, 2);
     tcase_add_loop_test (tcase, each_parked_message_runs_once_and_in_order, 0, 4);
+    tcase_add_loop_test (tcase, the_index_and_the_review_follow_every_change, 0, 4);
     tcase_add_test (tcase, parked_messages_that_are_trimmed_count_as_missed);
     tcase_add_test (tcase, a_seek_forgets_parked_keys_and_keeps_later_cancellations);
     tcase_add_loop_test (tcase, waiting_takes_are_served_at_nearly_the_rate_and_never_above_it, 0,

@@ -89,8 +89,9 @@ int64_t dtkv_flow_read (dtkv_flow_t *self, const uint8_t *data, size_t bytes)
     if (bytes < whole) {
         return 0;
     }
-    dtkv_flow_t flow = {
-        head[0], head[1], head[2], head[3], head[4], head[5], {0}, {0, head[6], head[7]}, {0}, {0}};
+    dtkv_flow_t flow = {head[0], head[1], head[2], head[3],
+                        head[4], head[5], {0},     {0, head[6], head[7]},
+                        {0},     {0},     {0}};
     if (!dtkv_facts_read (&flow.parked, data, parked) ||
         !dtkv_key_rates_read (&flow.limited, data + parked * ROW_BYTES, limited) ||
         !dtkv_facts_read (&flow.cancelled, data + (parked + limited) * ROW_BYTES, cancelled)) {

@@ -7,6 +7,15 @@
 
 #include "dtkv/core/modules/topics/dtkv_key_rates.h"
 
+// What the last review has found in the parked keys. It is not stored, and changes no result.
+typedef struct {
+    bool
+        is_current; // Since then, neither `reread_end` nor the rows have changed, except that counts grew.
+    uint64_t share;  // The most jobs of a parked key, when the choice was made.
+    size_t chosen;   // The position of the row to read again, or the number of rows.
+    uint64_t lowest; // The lowest `at`.
+} dtkv_parked_review_t;
+
 typedef struct {
     uint64_t turn;         // In a fair queue, the key that has had the last turn.
     uint64_t wake_ms;      // When a rate lets the last take that got nothing have a job; or 0.
@@ -24,6 +33,7 @@ typedef struct {
     dtkv_fact_t starts;
     dtkv_key_rates_t limited; // The same for each key that has recently started a job.
     dtkv_facts_t cancelled;   // The offsets that must not become jobs.
+    dtkv_parked_review_t review;
 } dtkv_flow_t;
 
 // Leaves it zeroed.

@@ -7,6 +7,7 @@
 #define DTKV_JOBS_H
 
 #include <stdbool.h>
+#include <string.h>
 
 #include "base/dt_blob.h"
 #include "transport/protocol/protocol_queue.h"
@@ -57,11 +58,18 @@ typedef struct {
     uint64_t copied_bytes;
     uint64_t reason_bytes;
     uint64_t named;
+    uint64_t orphaned; // The ready jobs whose last failure was the loss of their worker.
 } dtkv_job_sums_t;
+
+// Add a job if `sign` is 1, or subtract it if it is -1.
+void dtkv_job_sums_add (dtkv_job_sums_t *sums, const dtkv_job_t *job, int64_t sign);
+
+typedef struct dtkv_job_index dtkv_job_index_t;
 
 // A zeroed set is empty.
 typedef struct {
     dtkv_job_t *items; // Owned. Those from `begin` up to `end` are in use.
+    uint8_t *states;   // The state of each item again, for quick searches. In the same allocation.
     size_t begin;
     size_t end;
     size_t capacity;
@@ -69,10 +77,21 @@ typedef struct {
     size_t dropped_end;
     dtkv_job_sums_t sums;
     uint64_t lowest[DTKV_JOB_KINDS]; // No job of a kind is below this offset.
+    dtkv_job_index_t *index;         // Owned, or NULL.
 } dtkv_jobs_t;
 
 void dtkv_jobs_deinit (dtkv_jobs_t *self);
 dtkv_jobs_t dtkv_jobs_copy (const dtkv_jobs_t *self);
+
+// The number of jobs that are not dead.
+static inline uint64_t dtkv_jobs_open (const dtkv_jobs_t *self)
+{
+    const uint64_t *counts = self->sums.counts;
+    return counts[PROTOCOL_JOB_HELD] + counts[PROTOCOL_JOB_DELAYED] + counts[PROTOCOL_JOB_READY];
+}
+
+// The index by key, which is built if there is none. It stays valid as long as pointers to jobs do.
+dtkv_job_index_t *dtkv_jobs_index (dtkv_jobs_t *self);
 
 // The first job that has at least this offset, and the job after another one. NULL at the end.
 dtkv_job_t *dtkv_jobs_from (const dtkv_jobs_t *self, uint64_t offset);
@@ -80,6 +99,18 @@ dtkv_job_t *dtkv_jobs_from (const dtkv_jobs_t *self, uint64_t offset);
 static inline dtkv_job_t *dtkv_jobs_next (const dtkv_jobs_t *self, dtkv_job_t *job)
 {
     return job + 1 < self->items + self->end ? job + 1 : NULL;
+}
+
+// The next job that is in a state, or NULL.
+static inline dtkv_job_t *dtkv_jobs_next_in (const dtkv_jobs_t *self, dtkv_job_t *job, int state)
+{
+    job = dtkv_jobs_next (self, job);
+    if (!job || job->state == state) {
+        return job;
+    }
+    const size_t from = (size_t) (job - self->items);
+    const uint8_t *found = memchr (self->states + from, state, self->end - from);
+    return found ? &self->items[found - self->states] : NULL;
 }
 
 // The first job of a kind that has at least this offset, or NULL.

@@ -65,7 +65,7 @@ uint64_t dtkv_queue_digest (const dtkv_queue_t *self)
                : dtkv_words_hash (digest, self->settings, PROTOCOL_QUEUE_BASIC_SETTINGS);
 }
 
-// A job counts twice its size, for the unused part of the array and the headers of its blobs.
+// A job counts twice its size, for the unused part of the array, the index and the headers of its blobs.
 uint64_t dtkv_queue_memory (const dtkv_queue_t *self)
 {
     const dtkv_jobs_t *jobs = &self->jobs;
@@ -77,8 +77,7 @@ uint64_t dtkv_queue_memory (const dtkv_queue_t *self)
 
 uint64_t dtkv_queue_open_jobs (const dtkv_queue_t *self)
 {
-    const uint64_t *counts = self->jobs.sums.counts;
-    return counts[PROTOCOL_JOB_HELD] + counts[PROTOCOL_JOB_DELAYED] + counts[PROTOCOL_JOB_READY];
+    return dtkv_jobs_open (&self->jobs);
 }
 
 uint64_t dtkv_queue_started_jobs (const dtkv_queue_t *self)
@@ -141,7 +140,7 @@ dtkv_job_t *dtkv_queue_first_held (const dtkv_queue_t *self, uint64_t token, uin
 {
     dtkv_job_t *job = token ? dtkv_jobs_find (&self->jobs, PROTOCOL_JOB_HELD, 0) : NULL;
     while (job && job->token != token) {
-        job = dtkv_jobs_next (&self->jobs, job);
+        job = dtkv_jobs_next_in (&self->jobs, job, PROTOCOL_JOB_HELD);
     }
     return job && job->due_ms > cluster_ms ? job : NULL;
 }
@@ -149,13 +148,10 @@ dtkv_job_t *dtkv_queue_first_held (const dtkv_queue_t *self, uint64_t token, uin
 dtkv_job_t *dtkv_queue_next_held (const dtkv_queue_t *self, dtkv_job_t *job, uint64_t token)
 {
     const uint64_t end = job->offset + PROTOCOL_TAKE_MAX;
-    for (job = dtkv_jobs_next (&self->jobs, job); job && job->offset < end;
-         job = dtkv_jobs_next (&self->jobs, job)) {
-        if (job->token == token) {
-            return job;
-        }
-    }
-    return NULL;
+    do {
+        job = dtkv_jobs_next_in (&self->jobs, job, PROTOCOL_JOB_HELD);
+    } while (job && job->offset < end && job->token != token);
+    return job && job->offset < end ? job : NULL;
 }
 
 bool dtkv_queue_has_session (const dtkv_queue_t *self, uint64_t session)
@@ -176,6 +172,7 @@ bool dtkv_queue_is_sound (const dtkv_queue_t *self, uint64_t first, uint64_t end
 {
     bool is_sound = first <= self->next && self->next <= end && dtkv_jobs_are_sound (&self->jobs) &&
                     dtkv_flow_is_sound (&self->flow, first, self->next, end) &&
+                    dtkv_queue_review_is_sound (self) &&
                     self->due_ms <= dtkv_queue_find_due_ms (self);
     for (int i = 0; is_sound && i < PROTOCOL_QUEUE_SETTINGS; i++) {
         const protocol_queue_range_t range = protocol_queue_range (i);

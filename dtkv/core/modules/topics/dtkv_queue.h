@@ -167,6 +167,9 @@ uint64_t dtkv_queue_advance (dtkv_queue_t *self, uint64_t offset);
 // Returns at how many jobs it has looked.
 uint64_t dtkv_queue_review_parked (dtkv_queue_t *self, const dtkv_queue_context_t *context);
 
+// Whether what that has remembered is right.
+bool dtkv_queue_review_is_sound (const dtkv_queue_t *self);
+
 // The offset before which no message is parked. It is `next` if none is.
 uint64_t dtkv_queue_parked_from (const dtkv_queue_t *self);
 

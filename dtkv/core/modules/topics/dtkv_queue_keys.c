@@ -5,6 +5,7 @@
 // parked key is running out of jobs, the leader reads the keys again from its first parked message.
 
 #include "base/dt_assert.h"
+#include "dtkv/core/modules/topics/dtkv_job_index.h"
 #include "dtkv/core/modules/topics/dtkv_key_set.h"
 #include "dtkv/core/modules/topics/dtkv_queue.h"
 #include "dtkv/core/modules/topics/dtkv_words.h"
@@ -118,20 +119,11 @@ uint64_t dtkv_queue_reread_wanted (const dtkv_queue_t *self, dtkv_queue_space_t 
                : 0;
 }
 
-// Count the jobs that each key has in stock. In an ordered queue, a running job is as good as a ready one.
-static void s_count_stock (const dtkv_queue_t *self, dtkv_key_set_t *stock)
+// The jobs that a key has in stock. In an ordered queue, a running job is as good as a ready one.
+static uint64_t s_stock (const dtkv_queue_t *self, const dtkv_job_index_t *index, uint64_t key)
 {
-    const bool is_ordered = self->settings[PROTOCOL_QUEUE_ORDER_BY_KEY];
-    uint64_t key = 0;
-    uint64_t *uses = dtkv_key_set_uses (stock, key);
-    for (dtkv_job_t *job = dtkv_jobs_from (&self->jobs, dtkv_queue_position (self)); job;
-         job = dtkv_jobs_next (&self->jobs, job)) {
-        if (job->state == PROTOCOL_JOB_READY || (is_ordered && job->state < PROTOCOL_JOB_READY)) {
-            uses = job->key == key ? uses : dtkv_key_set_uses (stock, job->key);
-            key = job->key;
-            ++*uses;
-        }
-    }
+    const dtkv_key_jobs_t *jobs = dtkv_job_index_find (index, key);
+    return jobs->ready_count + (self->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] ? jobs->started : 0);
 }
 
 static dtkv_job_t s_new_job (uint64_t offset, uint64_t key, const dtkv_queue_context_t *context)
@@ -177,8 +169,6 @@ static void s_learn_new (dtkv_queue_t *self, const dtkv_keys_t *keys,
     const uint64_t in_all = dtkv_most (in_window, s_left_for_new (self, space));
     const uint64_t first_jobs = dtkv_least (s_share (self, space), FIRST_JOBS);
     dtkv_facts_t *parked = &self->flow.parked;
-    dtkv_key_set_t stock = {0};
-    bool has_stock = false;
     for (uint64_t made = 0;
          made < in_all && self->next - keys->offset < keys->count && self->next < context->end;
          self->next++) {
@@ -193,21 +183,17 @@ static void s_learn_new (dtkv_queue_t *self, const dtkv_keys_t *keys,
         }
         // Messages without a key wait for each other only in a fair queue.
         const bool is_rationed = made >= in_window && (key != 0 || s_is_fair (self));
-        if (is_rationed && !has_stock) {
-            s_count_stock (self, &stock);
-            has_stock = true;
-        }
-        if (!is_rationed || (*dtkv_key_set_uses (&stock, key))++ < first_jobs) {
+        if (!is_rationed || s_stock (self, dtkv_jobs_index (&self->jobs), key) < first_jobs) {
             const dtkv_job_t job = s_new_job (self->next, key, context);
             dtkv_jobs_append (&self->jobs, &job);
             made++;
         } else if (parked->count < PROTOCOL_PARKED_KEYS_MAX) {
             dtkv_facts_put (parked, (dtkv_fact_t){key, self->next, 1});
+            self->flow.review.is_current = false;
         } else {
             break;
         }
     }
-    dtkv_key_set_deinit (&stock);
 }
 
 // A read of keys that the queue has passed.
@@ -234,10 +220,10 @@ static void s_learn_parked (dtkv_queue_t *self, const dtkv_keys_t *keys,
     const uint64_t left = s_left_for_parked (self, dtkv_queue_space (context));
     dtkv_facts_t *parked = &self->flow.parked;
     s_reread_t read = {keys->offset, dtkv_least (keys->offset + keys->count, self->next), {0}};
-    dtkv_key_set_t stock = {0};
+    const dtkv_job_index_t *index = dtkv_jobs_index (&self->jobs);
+    dtkv_key_set_t added = {0};
     dt_buffer_t jobs = {0};
     size_t made = 0;
-    s_count_stock (self, &stock);
     for (uint64_t offset = read.from; offset < read.end; offset++) {
         const uint64_t key = s_key_at (keys, offset);
         const dtkv_fact_t *row = dtkv_facts_find (parked, key);
@@ -250,7 +236,8 @@ static void s_learn_parked (dtkv_queue_t *self, const dtkv_keys_t *keys,
         if (old && old->offset == offset) {
             continue; // Only a faulty restore parks a job.
         }
-        if (made < left && (*dtkv_key_set_uses (&stock, key))++ < share) {
+        if (made < left &&
+            s_stock (self, index, key) + (*dtkv_key_set_uses (&added, key))++ < share) {
             const dtkv_job_t job = s_new_job (offset, key, context);
             dt_buffer_append (&jobs, &job, sizeof job);
             made++;
@@ -263,8 +250,9 @@ static void s_learn_parked (dtkv_queue_t *self, const dtkv_keys_t *keys,
     dtkv_facts_revise (parked, s_pass_row, &read);
     dtkv_jobs_merge (&self->jobs, (const void *) jobs.data, made);
     self->flow.reread_end = read.end;
+    self->flow.review.is_current = false;
     dt_buffer_deinit (&jobs);
-    dtkv_key_set_deinit (&stock);
+    dtkv_key_set_deinit (&added);
     dtkv_key_set_deinit (&read.full);
 }
 
@@ -282,13 +270,18 @@ void dtkv_queue_learn_keys (dtkv_queue_t *self, const dtkv_keys_t *keys,
     }
 }
 
-uint64_t dtkv_queue_parked_from (const dtkv_queue_t *self)
+static uint64_t s_lowest_parked (const dtkv_queue_t *self)
 {
     uint64_t from = self->next;
     for (size_t i = 0; i < self->flow.parked.count; i++) {
         from = dtkv_least (from, self->flow.parked.items[i].at);
     }
     return from;
+}
+
+uint64_t dtkv_queue_parked_from (const dtkv_queue_t *self)
+{
+    return self->flow.review.is_current ? self->flow.review.lowest : s_lowest_parked (self);
 }
 
 typedef struct {
@@ -307,42 +300,95 @@ static bool s_retain_row (void *context, dtkv_fact_t *row)
     return row->count > 0;
 }
 
-// The reads sweep upwards and then start again, so the keys with the oldest backlog do not get all of them.
-static void s_choose_reread (dtkv_queue_t *self, uint64_t share)
+static bool s_runs_out (const dtkv_queue_t *self, size_t row)
 {
-    dtkv_flow_t *flow = &self->flow;
-    const dtkv_fact_t *chosen = NULL;
-    dtkv_key_set_t stock = {0};
-    s_count_stock (self, &stock);
-    for (size_t i = 0; i < flow->parked.count; i++) {
-        const dtkv_fact_t *row = &flow->parked.items[i];
-        if (2 * *dtkv_key_set_uses (&stock, row->id) < share &&
-            (!chosen || row->at - flow->reread_end - 1 < chosen->at - flow->reread_end - 1)) {
-            chosen = row;
+    return 2 * s_stock (self, self->jobs.index, self->flow.parked.items[row].id) <
+           self->flow.review.share;
+}
+
+// Which of two rows to read again. `chosen` runs out of jobs, or is the number of rows.
+// The reads sweep upwards and then start again, so the keys with the oldest backlog do not get all of them.
+static size_t s_prefer (const dtkv_queue_t *self, size_t chosen, size_t row)
+{
+    const dtkv_facts_t *parked = &self->flow.parked;
+    if (chosen < parked->count) {
+        const uint64_t distance = parked->items[row].at - self->flow.reread_end - 1;
+        const uint64_t least = parked->items[chosen].at - self->flow.reread_end - 1;
+        if (distance > least || (distance == least && row >= chosen)) {
+            return chosen;
         }
     }
-    if (chosen) {
-        const uint64_t span = self->next - chosen->at;
-        const uint64_t spacing = dtkv_least (span / chosen->count + 1, KEYS_AHEAD);
-        flow->reread_from = chosen->at;
-        flow->reread_count =
-            dtkv_least (dtkv_least (span, KEYS_AHEAD), dtkv_most (spacing * share, KEYS_READ_MIN));
+    return s_runs_out (self, row) ? row : chosen;
+}
+
+static size_t s_choose_among_all (const dtkv_queue_t *self)
+{
+    size_t chosen = self->flow.parked.count;
+    for (size_t row = 0; row < self->flow.parked.count; row++) {
+        chosen = s_prefer (self, chosen, row);
     }
-    dtkv_key_set_deinit (&stock);
+    return chosen;
+}
+
+// While the last choice holds, only a key whose jobs have changed can replace it.
+static void s_choose (dtkv_queue_t *self, uint64_t share)
+{
+    const dtkv_facts_t *parked = &self->flow.parked;
+    dtkv_parked_review_t *review = &self->flow.review;
+    dtkv_job_index_t *index = dtkv_jobs_index (&self->jobs);
+    if (review->is_current && review->share == share &&
+        index->changes <= dtkv_least (index->bucket_count, parked->count) &&
+        (review->chosen == parked->count || s_runs_out (self, review->chosen))) {
+        for (size_t i = 0; i < index->changes; i++) {
+            const dtkv_fact_t *row = dtkv_facts_find (parked, index->changed[i]);
+            if (row) {
+                review->chosen = s_prefer (self, review->chosen, (size_t) (row - parked->items));
+            }
+        }
+    } else {
+        *review = (dtkv_parked_review_t){
+            .is_current = true, .share = share, .lowest = dtkv_queue_parked_from (self)};
+        review->chosen = s_choose_among_all (self);
+    }
+    index->changes = 0;
+}
+
+static void s_plan_reread (dtkv_queue_t *self, const dtkv_fact_t *row, uint64_t share)
+{
+    const uint64_t span = self->next - row->at;
+    const uint64_t spacing = dtkv_least (span / row->count + 1, KEYS_AHEAD);
+    self->flow.reread_from = row->at;
+    self->flow.reread_count =
+        dtkv_least (dtkv_least (span, KEYS_AHEAD), dtkv_most (spacing * share, KEYS_READ_MIN));
 }
 
 uint64_t dtkv_queue_review_parked (dtkv_queue_t *self, const dtkv_queue_context_t *context)
 {
     dtkv_flow_t *flow = &self->flow;
-    dtkv_facts_revise (&flow->parked, s_retain_row, &(s_retention_t){self, context->first});
+    if (!flow->review.is_current || flow->review.lowest < context->first) {
+        flow->review.is_current = false;
+        dtkv_facts_revise (&flow->parked, s_retain_row, &(s_retention_t){self, context->first});
+    }
     (void) dtkv_queue_advance (self, 0);
     flow->reread_from = flow->reread_count = 0;
     if (flow->parked.count == 0) {
         flow->reread_end = 0;
         return 0;
     }
-    s_choose_reread (self, s_share (self, dtkv_queue_space (context)));
+    s_choose (self, s_share (self, dtkv_queue_space (context)));
+    if (flow->review.chosen < flow->parked.count) {
+        s_plan_reread (self, &flow->parked.items[flow->review.chosen], flow->review.share);
+    }
     return dtkv_queue_open_jobs (self) + flow->parked.count;
+}
+
+bool dtkv_queue_review_is_sound (const dtkv_queue_t *self)
+{
+    const dtkv_parked_review_t *review = &self->flow.review;
+    const dtkv_job_index_t *index = self->jobs.index;
+    return !review->is_current ||
+           (review->lowest == s_lowest_parked (self) &&
+            (!index || index->changes > 0 || review->chosen == s_choose_among_all (self)));
 }
 
 dtkv_cancel_t dtkv_queue_cancel (dtkv_queue_t *self, uint64_t offset, const uint64_t *key,
@@ -372,6 +418,7 @@ dtkv_cancel_t dtkv_queue_cancel (dtkv_queue_t *self, uint64_t offset, const uint
     if (row) { // If that was its last message, the row goes at the end of the entry.
         dtkv_facts_put (&flow->parked,
                         (dtkv_fact_t){row->id, row->at + (row->at == offset), row->count - 1});
+        flow->review.is_current = false;
     }
     (void) dtkv_queue_advance (self, 0);
     return DTKV_CANCEL_DONE;

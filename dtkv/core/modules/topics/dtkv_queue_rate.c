@@ -7,6 +7,7 @@
 // that a late CLOCK entry does not delay all later starts.
 
 #include "base/dt_assert.h"
+#include "dtkv/core/modules/topics/dtkv_job_index.h"
 #include "dtkv/core/modules/topics/dtkv_queue.h"
 
 enum {
@@ -225,6 +226,8 @@ void dtkv_queue_follow_settings (dtkv_queue_t *self, uint64_t cluster_ms)
     dtkv_flow_t *flow = &self->flow;
     flow->turn = self->settings[PROTOCOL_QUEUE_FAIR] ? flow->turn : 0;
     flow->wake_ms = flow->is_stalled = 0; // The next take finds them again.
+    dtkv_job_index_destroy (
+        &self->jobs.index); // It may be needless now. A new one also renews the review.
     if (self->settings[PROTOCOL_QUEUE_RATE]) {
         s_rate_t rate = s_rate (self, PROTOCOL_QUEUE_RATE, cluster_ms);
         (void) s_shorten (&rate, &flow->starts);

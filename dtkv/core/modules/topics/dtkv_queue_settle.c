@@ -164,5 +164,6 @@ void dtkv_queue_seek (dtkv_queue_t *self, uint64_t offset, bool skips)
     self->next = offset;
     self->flow.is_stalled = false;
     dtkv_facts_clear (&self->flow.parked);
+    self->flow.review.is_current = false;
     (void) dtkv_queue_advance (self, 0);
 }

@@ -3,21 +3,22 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/modules/topics/dtkv_job_index.h"
 #include "dtkv/core/modules/topics/dtkv_key_set.h"
 #include "dtkv/core/modules/topics/dtkv_queue.h"
 #include "dtkv/core/modules/topics/dtkv_words.h"
 
-// One entry looks at no more jobs for waiting takes. Later entries continue.
+// One entry looks at no more jobs for waiting takes. Later entries continue. So the count of looks decides
+// results, and all versions must count alike.
 enum { LOOKS_MAX = 1000000 };
 
 // The search for the jobs of one take.
 typedef struct {
     dtkv_key_set_t keys;  // Those of held jobs, and of the open jobs that it has passed.
-    uint64_t looks;       // At how many jobs it has looked.
+    uint64_t looks;       // At how many jobs it would have looked without the index.
     uint64_t wake_ms;     // The earliest time at which a rate allows one of them; or 0.
     uint64_t limited_key; // That of the last job, if its rate held it back; or 0.
     uint64_t share; // If a fair queue is at max-open, the started jobs that a key may have; or 0.
-    dtkv_key_set_t started; // Those of each key, if there is a share.
     bool has_passed_suspect;
 } s_search_t;
 
@@ -106,28 +107,30 @@ static bool s_continues_batch (const dtkv_queue_t *self, const dtkv_job_t *job,
            (!s_is_ordered (self) || dtkv_key_set_claim (&search->keys, job->key));
 }
 
+static uint64_t s_jobs_from_position (const dtkv_queue_t *self)
+{
+    const dtkv_job_t *first = dtkv_jobs_from (&self->jobs, dtkv_queue_position (self));
+    return first ? (uint64_t) (self->jobs.items + self->jobs.end - first) : 0;
+}
+
 // In a fair queue, the retries of some keys must not stop the others by filling max-open.
-static void s_share_out (const dtkv_queue_t *self, s_search_t *search)
+static void s_share_out (dtkv_queue_t *self, s_search_t *search)
 {
     const uint64_t open_max = self->settings[PROTOCOL_QUEUE_OPEN_MAX];
     if (!self->settings[PROTOCOL_QUEUE_FAIR] || dtkv_queue_started_jobs (self) < open_max) {
         return;
     }
-    uint64_t keys = 0;
-    for (dtkv_job_t *job = dtkv_jobs_from (&self->jobs, dtkv_queue_position (self)); job;
-         job = dtkv_jobs_next (&self->jobs, job), search->looks++) {
-        if (job->state == PROTOCOL_JOB_HELD || job->state == PROTOCOL_JOB_DELAYED) {
-            keys += (*dtkv_key_set_uses (&search->started, job->key))++ == 0;
-        }
-    }
+    const uint64_t keys = dtkv_jobs_index (&self->jobs)->started_keys;
+    search->looks += s_jobs_from_position (self);
     dt_assert (keys > 0);
     search->share = dtkv_most (open_max / keys, 1);
 }
 
-static bool s_is_within_share (const dtkv_job_t *ready, s_search_t *search)
+static bool s_is_within_share (const dtkv_queue_t *self, const dtkv_job_t *ready,
+                               const s_search_t *search)
 {
     return !search->share || ready->attempts > 0 ||
-           *dtkv_key_set_uses (&search->started, ready->key) < search->share;
+           dtkv_job_index_find (self->jobs.index, ready->key)->started < search->share;
 }
 
 static bool s_has_room_for (const dtkv_queue_t *self, const dtkv_job_t *ready, s_search_t *search)
@@ -135,7 +138,7 @@ static bool s_has_room_for (const dtkv_queue_t *self, const dtkv_job_t *ready, s
     const bool is_new = dtkv_queue_is_keyed (self) && ready->attempts == 0 && !search->share;
     return (is_new ? dtkv_queue_started_jobs (self) : self->jobs.sums.counts[PROTOCOL_JOB_HELD]) <
                self->settings[PROTOCOL_QUEUE_OPEN_MAX] &&
-           s_is_within_share (ready, search);
+           s_is_within_share (self, ready, search);
 }
 
 static uint32_t s_hand_out_ready (dtkv_queue_t *self, dtkv_job_t *job, const dtkv_take_t *take,
@@ -146,9 +149,6 @@ static uint32_t s_hand_out_ready (dtkv_queue_t *self, dtkv_job_t *job, const dtk
     while (job && count < take->count &&
            (count == 0 || s_continues_batch (self, job, context, search)) &&
            s_has_room_for (self, job, search)) {
-        if (search->share) {
-            ++*dtkv_key_set_uses (&search->started, job->key);
-        }
         dtkv_jobs_edit (jobs, job);
         s_hold (self, job, take, context);
         dtkv_jobs_keep (jobs, job);
@@ -254,7 +254,7 @@ static dtkv_job_t *s_first_of_free_key (const dtkv_queue_t *self, uint64_t sessi
          job = dtkv_jobs_next (jobs, job), search->looks++) {
         if (s_waits (job) && (!best || s_distance (self, job) < s_distance (self, best)) &&
             (!is_ordered || dtkv_key_set_claim (&search->keys, job->key)) &&
-            job->state == PROTOCOL_JOB_READY && s_is_within_share (job, search) &&
+            job->state == PROTOCOL_JOB_READY && s_is_within_share (self, job, search) &&
             !s_is_limited (self, job, context, search) && s_suits (self, job, session, search)) {
             best = job;
             if (!self->settings[PROTOCOL_QUEUE_FAIR]) {
@@ -265,6 +265,32 @@ static dtkv_job_t *s_first_of_free_key (const dtkv_queue_t *self, uint64_t sessi
     return best;
 }
 
+// The index finds the same job as s_first_of_free_key if only a share can hold a ready job back.
+static bool s_turns_alone_decide (const dtkv_queue_t *self)
+{
+    return self->settings[PROTOCOL_QUEUE_FAIR] && !s_is_ordered (self) &&
+           !self->settings[PROTOCOL_QUEUE_KEY_RATE] && self->jobs.sums.orphaned == 0;
+}
+
+static dtkv_job_t *s_first_in_turn (dtkv_queue_t *self, s_search_t *search)
+{
+    const dtkv_job_index_t *index = dtkv_jobs_index (&self->jobs);
+    const dtkv_key_jobs_t *first = dtkv_job_index_after (index, self->flow.turn);
+    const dtkv_key_jobs_t *row = first;
+    search->looks += s_jobs_from_position (self);
+    do {
+        const bool may_start = !search->share || row->started < search->share || row->retries > 0;
+        for (size_t i = 0; may_start && i < row->ready_count; i++) {
+            dtkv_job_t *job = dtkv_jobs_from (&self->jobs, row->ready[i]);
+            if (s_is_within_share (self, job, search)) {
+                return job;
+            }
+        }
+        row = dtkv_job_index_after (index, row->key);
+    } while (row != first);
+    return NULL;
+}
+
 static uint32_t s_hand_out_keyed (dtkv_queue_t *self, const dtkv_take_t *take,
                                   const dtkv_queue_context_t *context, s_search_t *search)
 {
@@ -272,10 +298,13 @@ static uint32_t s_hand_out_keyed (dtkv_queue_t *self, const dtkv_take_t *take,
         self->flow.limited.count > 0 ? dtkv_queue_forget_rates (self, context) : 0;
     search->looks += dtkv_least (self->flow.limited.count, PROTOCOL_LIMITED_KEYS_MAX);
     s_share_out (self, search);
-    dtkv_job_t *job =
-        self->jobs.sums.counts[PROTOCOL_JOB_READY] > 0
-            ? s_first_of_free_key (self, dtkv_holder_session (take->session), context, search)
-            : NULL;
+    dtkv_job_t *job = NULL;
+    if (self->jobs.sums.counts[PROTOCOL_JOB_READY] > 0) {
+        job =
+            s_turns_alone_decide (self)
+                ? s_first_in_turn (self, search)
+                : s_first_of_free_key (self, dtkv_holder_session (take->session), context, search);
+    }
     if (search->wake_ms && dtkv_queue_limits_all_keys (self, dtkv_queue_space (context))) {
         s_note_wake (search, next_forgotten_ms);
     }
@@ -289,7 +318,6 @@ static uint32_t s_hand_out_keyed (dtkv_queue_t *self, const dtkv_take_t *take,
     const uint32_t count = s_hand_out_ready (self, job, take, context, search);
     self->flow.turn = takes_turn && count > 0 ? key : self->flow.turn;
     dtkv_key_set_deinit (&search->keys);
-    dtkv_key_set_deinit (&search->started);
     return count;
 }
 
@@ -374,9 +402,12 @@ uint64_t dtkv_queue_repeat_take (dtkv_queue_t *self, const dtkv_take_t *take, ui
     uint64_t token = 0;
     dtkv_job_t *job = dtkv_jobs_find (jobs, PROTOCOL_JOB_HELD, 0);
     for (uint64_t left = jobs->sums.named; left > 0; job++) {
-        left -= job->state == PROTOCOL_JOB_HELD && job->name != 0;
-        if (job->state == PROTOCOL_JOB_HELD && s_is_copy (take, job->session, job->name) &&
-            job->due_ms > cluster_ms && (!token || token == job->token)) {
+        if (job->state != PROTOCOL_JOB_HELD) {
+            job = dtkv_jobs_next_in (jobs, job, PROTOCOL_JOB_HELD);
+        }
+        left -= job->name != 0;
+        if (s_is_copy (take, job->session, job->name) && job->due_ms > cluster_ms &&
+            (!token || token == job->token)) {
             dtkv_jobs_edit (jobs, job);
             job->name |= DTKV_NAME_REPEATED;
             job->due_ms = cluster_ms + job->lease_ms;

@@ -34,8 +34,8 @@ static void s_sum_as_sent (dtkv_jobs_t *jobs, const dtkv_sessions_t *sessions)
          job = dtkv_jobs_next (jobs, job)) {
         if (job->session) {
             const dtkv_job_t sent = dtkv_queue_export_job (job, sessions);
-            dtkv_jobs_edit (jobs, job);
-            dtkv_jobs_keep (jobs, &sent);
+            dtkv_job_sums_add (&jobs->sums, job, -1);
+            dtkv_job_sums_add (&jobs->sums, &sent, 1);
         }
     }
 }
