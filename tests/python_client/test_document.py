@@ -8,18 +8,32 @@ import sys
 import unittest
 from datetime import date, datetime, time, timedelta, timezone
 from pathlib import Path
+from typing import Any, Iterator, List, Tuple
+from unittest import mock
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "dtkv/client/python"))
 
 import dongting  # noqa: E402
 from dongting import do  # noqa: E402
-from dongting.document import Document  # noqa: E402
+from dongting.document import Document, Snapshot, find, value_of  # noqa: E402
 
 CASES = json.loads((ROOT / "tests/clients/documents.json").read_bytes())
 
 
 def outcome(keys, document=None):
+    return value_of(snapshot(keys, document))
+
+
+def parts(value: Any, *names: str) -> Iterator[Tuple[List[str], Any]]:
+    """Everything in a value, with the names that lead to it."""
+    yield list(names), value
+    if isinstance(value, (dict, tuple)):
+        for name, member in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from parts(member, *names, str(name))
+
+
+def snapshot(keys: Any, document: Any = None) -> Any:
     document = document or Document("")
     document.replace({k: v.encode() if isinstance(v, str) else v for k, v in keys.items()})
     try:
@@ -70,17 +84,38 @@ class Tests(unittest.TestCase):
 
     def test_a_changed_document_equals_a_new_one(self):
         chance, document, keys = random.Random(1), Document(""), {}
-        values = ["1", '{"list":true}', '{"number":["0","%"]}']
+        values = ["1", '{"list":true}', '{"number":["0","%"]}', '{"order":["1","%25"]}']
+        unread = []
         for _ in range(3000):
             names = chance.choices(["0", "1", "%", "%25", "%types"], k=chance.randint(1, 2))
             path = ".".join(names)
             keys = {k: v for k, v in keys.items() if not f"{k}.".startswith(f"{path}.")}
             if chance.random() < 0.4:
                 keys.update({names[0]: None, path: chance.choice(values)})
-            changed, new = outcome(keys, document), outcome(keys)
-            self.assertIs(type(changed), type(new))
-            if not isinstance(new, Exception):
-                self.assertEqual(repr(changed), repr(new))
+            changed, new = snapshot(keys, document), outcome(keys)
+            self.assertEqual(isinstance(changed, Exception), isinstance(new, Exception))
+            if isinstance(new, Exception):
+                continue
+            unread.append((changed, new))
+            if chance.random() < 0.3:
+                value_of(changed)
+        for changed, new in unread:
+            for names, part in reversed(list(parts(new))):
+                self.assertEqual(find(changed, names, "none"), part)
+                self.assertEqual(find(changed, [*names, "2"], "none"), "none")
+            self.assertEqual(repr(value_of(changed)), repr(new))
+
+    def test_changes_and_lookups_rarely_build_a_directory(self) -> None:
+        document, names = Document(""), [str(number) for number in range(3000)]
+        random.Random(1).shuffle(names)
+        with mock.patch.object(
+            Snapshot, "_merge", autospec=True, side_effect=Snapshot._merge
+        ) as merge:
+            for name in names:
+                document.put(f"a.{name}", b"v")
+                self.assertEqual(find(document.render(), ["a", name], None), "v")
+        self.assertEqual(merge.call_count, 2)
+        self.assertEqual(list(value_of(document.render())["a"]), sorted(names))
 
     def test_a_timedelta_is_a_duration(self):
         for make in (

@@ -1,20 +1,23 @@
 """Keys and directories as one typed, immutable value (docs/reference/FORMATS.md). Pure.
 
-Each directory remembers its last value and which children have changed since. A new value therefore copies only the
-directories above a change, and shares all others with the previous value.
+Each directory remembers its last snapshot and which children have changed since. A new snapshot costs only its changes.
+Its value is built on demand, copies only the directories above a change, and shares all others with the previous value.
 """
 
 import json
 import re
+from bisect import bisect
 from contextlib import suppress
 from datetime import date, datetime, time
-from typing import Any, Dict, List, NoReturn, Optional, Set, Tuple, Union
+from itertools import chain, islice
+from typing import Any, Dict, Iterable, Iterator, List, NoReturn, Optional, Set, Tuple, Union
 
 from .errors import InvalidValue
 from .names import unescape
 
 Keys = Dict[str, Optional[bytes]]  # by path; None is a directory
 
+MISSING = object()  # None is the value of a key with the type null
 KINDS = ("number", "boolean", "null", "datetime")
 _BOOLEANS = {
     **dict.fromkeys(b"true yes on t y 1 enabled".split(), True),
@@ -116,6 +119,75 @@ def _order_in(parts: List[Dict[str, Any]]) -> List[str]:
     return [segment for order in orders for segment in order if isinstance(segment, str)]
 
 
+def _runs(members: Dict[str, Any], added: Dict[str, Any]) -> Iterator[Iterable[Tuple[str, Any]]]:
+    """The items of both, in the order of their names if `members` is in that order."""
+    names, items, done = list(members), iter(members.items()), 0
+    for name in sorted(added):
+        position = bisect(names, name, done)
+        yield islice(items, position - done)
+        yield [(name, added[name])]
+        done = position
+    yield items
+
+
+class Snapshot:
+    """A directory at one moment: earlier members and the changes since. It is immutable, so any thread may read it."""
+
+    def __init__(self, base: Dict[str, Any], changes: Dict[str, Any], is_list: bool) -> None:
+        self._base = base  # by name: values
+        self._changes = changes  # by name: scalars, snapshots or MISSING
+        self.is_list = is_list
+        self._built: List[Tuple[FrozenDict, Any]] = []  # if threads race, all use the first result
+
+    def member(self, name: str) -> Any:
+        return self._changes.get(name, self._base.get(name, MISSING))
+
+    def after(self, changes: Dict[str, Any], is_list: bool) -> "Snapshot":
+        """The next snapshot. It copies the earlier changes too, so these are merged when they become many."""
+        if self._built or len(self._changes) > 1000 + len(self._base) // 100:
+            return Snapshot(self.build()[0], changes, is_list)
+        return Snapshot(self._base, {**self._changes, **changes}, is_list)
+
+    def build(self) -> Tuple[FrozenDict, Any]:
+        """The members by name, and the directory's value."""
+        if not self._built:
+            value: Any = (members := self._merge())
+            if self.is_list and all(map(_INDEX.fullmatch, members)):
+                value = tuple(members[name] for name in sorted(sorted(members), key=len))
+            self._built.append((members, value))
+        return self._built[0]
+
+    def _merge(self) -> FrozenDict:
+        members = self._base.copy()
+        added: Dict[str, Any] = {}
+        for name, member in self._changes.items():
+            if member is MISSING:
+                members.pop(name, None)
+            else:
+                (members if name in members else added)[name] = value_of(member)
+        if added:
+            return FrozenDict(chain.from_iterable(_runs(members, added)))
+        return FrozenDict(members)
+
+
+def value_of(member: Any) -> Any:
+    return member.build()[1] if type(member) is Snapshot else member
+
+
+def find(member: Any, names: List[str], default: Any) -> Any:
+    """The part of a snapshot's value that the names lead to. Of the directories on the way, only lists are built."""
+    for name in names:
+        if isinstance(member, Snapshot) and not member.is_list:
+            member = member.member(name)
+        elif isinstance(member := value_of(member), dict):
+            member = member.get(name, MISSING)
+        elif isinstance(member, tuple) and _INDEX.fullmatch(name) and int(name) < len(member):
+            member = member[int(name)]
+        else:
+            return default
+    return default if member is MISSING else value_of(member)
+
+
 class _Directory:
     def __init__(self) -> None:
         self.children: Dict[str, Union[bytes, _Directory]] = {}  # by segment
@@ -124,25 +196,24 @@ class _Directory:
         self._is_list = False
         self._order: List[str] = []  # segments
         self._segments: Dict[str, str] = {}  # by name
-        self._members: Dict[str, Any] = {}  # by name
-        self._value: Any = FrozenDict()
+        self._snapshot = Snapshot({}, {}, False)
 
-    def render(self, prefix: str) -> Any:
+    def render(self, prefix: str) -> Snapshot:
         if not self.changed:
-            return self._value
-        needs_sorting = any(map(_TYPES.fullmatch, self.changed))
-        if needs_sorting:
+            return self._snapshot
+        has_new_types = any(map(_TYPES.fullmatch, self.changed))
+        if has_new_types:
             self._read_types(prefix)
-        members = self._members.copy()
+        changes: Dict[str, Any] = {}
         for segment in self.changed:
             if not _TYPES.fullmatch(segment):
-                needs_sorting |= self._update(members, prefix, segment)
-        self._members = FrozenDict(self._sorted(members) if needs_sorting else members)
-        self._value = self._members
-        if self._is_list and all(map(_INDEX.fullmatch, members)):
-            self._value = tuple(members[name] for name in sorted(sorted(members), key=len))
+                self._update(changes, prefix, segment)
+        old, new = self._snapshot, self._snapshot.after(changes, self._is_list)
+        if has_new_types or (self._order and any(old.member(name) is MISSING for name in changes)):
+            new = Snapshot(self._sorted(new.build()[0]), {}, self._is_list)
+        self._snapshot = new
         self.changed.clear()
-        return self._value
+        return new
 
     def _sorted(self, members: Dict[str, Any]) -> Dict[str, Any]:
         listed = [unescape(segment) for segment in self._order if segment in self.children]
@@ -156,8 +227,7 @@ class _Directory:
         self._kinds, self._is_list = kinds, any(part.get("list") for part in parts)
         self._order = _order_in(parts)
 
-    def _update(self, members: Dict[str, Any], prefix: str, segment: str) -> bool:
-        """Bring one member up to date, and return whether it is new."""
+    def _update(self, changes: Dict[str, Any], prefix: str, segment: str) -> None:
         name, child = unescape(segment), self.children.get(segment)
         other = self._segments.get(name, segment)
         if other != segment and other in self.children:
@@ -165,17 +235,16 @@ class _Directory:
                 raise InvalidValue(
                     f"{prefix + segment!r} and {prefix + other!r} have the same name"
                 )
-            return False
+            return
         if child is None:
             self._segments.pop(name, None)
-            members.pop(name, None)
-            return False
-        self._segments[name], is_new = segment, name not in members
+            changes[name] = MISSING
+            return
+        self._segments[name] = segment
         if isinstance(child, _Directory):
-            members[name] = child.render(f"{prefix}{segment}.")
+            changes[name] = child.render(f"{prefix}{segment}.")
         else:
-            members[name] = scalar(child, self._kinds.get(segment))
-        return is_new
+            changes[name] = scalar(child, self._kinds.get(segment))
 
 
 class Document:
@@ -240,7 +309,7 @@ class Document:
             self.put(path, value)
 
     def render(self) -> Any:
-        """The same map or list as before if nothing has changed. After InvalidValue, further changes may repair it."""
+        """A scalar or a snapshot, which is the same if nothing has changed. After InvalidValue, changes may repair it."""
         data = self._keys.get(self._root)
         if data is None:
             return self._top.render(self._prefix)

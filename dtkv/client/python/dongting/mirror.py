@@ -8,11 +8,11 @@ a directory, or if the watch is denied.
 import copy
 from typing import Any, Callable, Iterator, NamedTuple, Optional, Tuple
 
-from .document import Document, Keys
+from .document import Document, Keys, Snapshot, find, value_of
 from .engine import Engine
 from .errors import Closed, Denied, DongtingError, InvalidValue
 from .kernel import FOREVER, Promise, log
-from .names import Path
+from .names import Path, split_path
 from .operations import NODE_LOCK, NODE_TOPIC, to_path, to_text
 from .shell import Process
 from .writes import Write, Writes
@@ -29,7 +29,7 @@ Callback = Optional[Callable[[Any], object]]
 class Status(NamedTuple):
     """All that other threads read. It is replaced as a whole."""
 
-    value: Any = UNLOADED
+    value: Any = UNLOADED  # a scalar or a snapshot
     stale: bool = False
     error: Optional[DongtingError] = None
     ended: bool = False
@@ -180,7 +180,7 @@ class Mirror:
                 error = invalid
         self._loading, self._changed = None, False
         old = self.status.value
-        if type(value) is type(old) and not isinstance(value, (dict, tuple)):
+        if type(value) is type(old) and not isinstance(value, Snapshot):
             value = old if repr(value) == repr(old) else value  # unlike ==, this works for nan
         self._report(value=value, error=error, stale=error is not None or not in_touch)
 
@@ -201,10 +201,11 @@ class BaseMirror:
     @property
     def value(self) -> Any:
         """The subtree as read-only dicts, tuples and scalars. Read it once for settings that belong together."""
-        value = self._status().value
-        if value is UNLOADED:
-            raise RuntimeError("the mirror is not loaded: await it, or use `async with`")
-        return value
+        return value_of(self._status().value)
+
+    def get(self, path: Path, default: Any = None) -> Any:
+        """The part of `value` at a relative path. Unlike `value`, this does not copy the directories above it."""
+        return find(self._status().value, split_path(to_path(path)), default)
 
     @property
     def stale(self) -> bool:
@@ -227,6 +228,8 @@ class BaseMirror:
         status = self._core.status
         if status.ended and status.error and not self._closed:
             raise copy.copy(status.error)
+        if status.value is UNLOADED:
+            raise RuntimeError("the mirror is not loaded: await it, or use `async with`")
         return status
 
     def _calls(self) -> Iterator[Tuple[Callable[[Any], object], Any]]:
@@ -236,7 +239,7 @@ class BaseMirror:
             return
         for callback, before, now in zip((self._on_change, self._on_stale), old, self._told):
             if callback is not None and now is not before and not self._closed:
-                yield callback, now
+                yield callback, value_of(now)
 
     def _log_failure(self) -> None:
         log.exception("a callback of the mirror of %r has failed", self._core.path)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Callable
 
 from . import clock
 from .arguments import Duration, to_seconds
+from .document import value_of
 from .errors import DongtingError, Timeout
 from .kernel import FOREVER
 from .mirror import BaseMirror, Callback, Mirror as MirrorCore
@@ -50,11 +51,11 @@ class Mirror(BaseMirror):
     def wait_for(self, condition: Callable[[Any], object], timeout: Duration = FOREVER) -> Any:
         """Wait until `condition(value)` is true, and return that value. Raises Timeout after `timeout` seconds."""
         deadline = clock.now() + to_seconds("timeout", timeout)
-        while not condition((status := self._status()).value):
+        while not condition(value_of((status := self._status()).value)):
             if clock.now() >= deadline:
                 raise Timeout(f"the mirror of {self._core.path!r} did not meet the condition")
             self._store._runner.wait(self._core.wait(status, deadline))
-        return status.value
+        return value_of(status.value)
 
     def close(self) -> None:
         """Stop following the subtree. This does not wait for a callback that is running."""
