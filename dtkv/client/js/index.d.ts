@@ -323,6 +323,8 @@ export interface MirrorOptions<T> {
 export interface Mirror<T = any> {
   /** Frozen objects, arrays and scalars. Read it once for settings that belong together. */
   readonly value: T;
+  /** The part of `value` at a relative path, or undefined. Unlike `value`, this does not copy the directories above it. */
+  get(path: PathLike): any;
   /** The mirror is out of touch with the cluster, has an `error`, or is closed. */
   readonly stale: boolean;
   /** INVALID_VALUE while the keys are not a valid document, or the error that ended the mirror. */

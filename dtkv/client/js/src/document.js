@@ -1,7 +1,7 @@
 // Keys and directories as one typed, frozen value (docs/reference/FORMATS.md). Pure.
 //
-// Each directory remembers its last value and which children have changed since. A new value therefore copies only the
-// directories above a change, and shares all others with the previous value.
+// Each directory remembers its members and which children have changed since. A write costs only its changes. The value
+// is built on demand, copies only the directories above a change, and shares all others with the previous value.
 
 import { Buffer } from 'node:buffer';
 import { DongtingError, codes } from './errors.js';
@@ -90,35 +90,74 @@ class Directory {
   /** @type {Map<string, string | Buffer | Directory>} */ children = new Map(); // by segment
   /** @type {Set<string>} */ changed = new Set(); // segments; cleared only when `render` succeeds
   /** @type {Map<string, string>} */ #kinds = new Map(); // by segment
-  #isList = false;
+  #hasListType = false;
   /** @type {string[]} */ #order = []; // the segments whose order is stored
   /** @type {Map<string, string>} */ #segments = new Map(); // by name
-  /** @type {Map<string, unknown>} */ #members = new Map(); // by name
-  #sorted = true; // the members
-  /** @type {unknown} */ #value = Object.freeze({});
 
-  /** @param {string} prefix */
-  render(prefix) {
-    if (!this.changed.size) return this.#value;
-    if ([...this.changed].some((segment) => TYPES.test(segment))) this.#readTypes(prefix);
-    for (const segment of this.changed) if (!TYPES.test(segment)) this.#update(prefix, segment);
-    if (!this.#sorted) this.#sort();
-    const members = [...this.#members];
-    this.#value = Object.freeze(
-      this.#isList && members.every(([name]) => INDEX.test(name))
-        ? members.sort((a, b) => byNumber(a[0], b[0])).map(([, value]) => value)
-        : Object.fromEntries(members),
-    );
-    this.changed.clear();
-    return this.#value;
+  // The last valid state. It changes only once the whole document has been checked.
+  #isList = false;
+  /** @type {Map<string, unknown>} */ #members = new Map(); // by name: scalars and directories
+  /** @type {string[] | undefined} */ #listed; // the names that come first; undefined while the members are sorted
+  /** @type {string[]} */ #indexes = []; // the names in a list that has been built
+  /** @type {unknown} */ #value; // undefined until it is built
+
+  get value() {
+    return (this.#value ??= Object.freeze(this.#build()));
   }
 
-  #sort() {
-    const listed = this.#order.filter((segment) => this.children.has(segment)).map(unescape);
-    const names = [...listed, ...[...this.#members.keys()].sort()];
-    const present = names.filter((name) => this.#members.has(name));
-    this.#members = new Map(present.map((name) => [name, this.#members.get(name)]));
-    this.#sorted = true;
+  /** In a list, the name is a position. @param {string} name */
+  member(name) {
+    if (!this.#isList || !Array.isArray(this.value)) return this.#members.get(name);
+    return INDEX.test(name) ? this.#members.get(this.#indexes[Number(name)]) : undefined;
+  }
+
+  /** @param {string} prefix @param {(() => void)[]} commits gets the functions that apply the changes */
+  check(prefix, commits) {
+    if (!this.changed.size) return;
+    const hasNewTypes = [...this.changed].some((segment) => TYPES.test(segment));
+    if (hasNewTypes) this.#readTypes(prefix);
+    const changes = new Map();
+    for (const segment of this.changed) {
+      if (!TYPES.test(segment)) this.#update(changes, prefix, segment, commits);
+    }
+    commits.push(() => this.#commit(changes, hasNewTypes));
+  }
+
+  /** @param {Map<string, unknown>} changes by name; undefined removes @param {boolean} needsSorting */
+  #commit(changes, needsSorting) {
+    for (const [name, member] of changes) {
+      needsSorting ||= !this.#members.has(name);
+      if (member === undefined) this.#members.delete(name);
+      else this.#members.set(name, member);
+    }
+    if (needsSorting) {
+      this.#listed = this.#order.filter((segment) => this.children.has(segment)).map(unescape);
+    }
+    this.#isList = this.#hasListType;
+    this.#value = undefined;
+    this.changed.clear();
+  }
+
+  #build() {
+    if (this.#isList && this.#members.keys().every((name) => INDEX.test(name))) {
+      this.#indexes = [...this.#members.keys()].sort(byNumber);
+      return this.#indexes.map((name) => valueOf(this.#members.get(name)));
+    }
+    if (this.#listed) this.#sort(this.#listed);
+    // This is twice as fast as Object.fromEntries. Without a prototype, "__proto__" is an ordinary name.
+    const object = Object.create(null);
+    this.#members.forEach((member, name) => (object[name] = valueOf(member)));
+    return Object.setPrototypeOf(object, Object.prototype);
+  }
+
+  /** @param {string[]} listed */
+  #sort(listed) {
+    const sorted = new Map();
+    for (const name of listed.concat([...this.#members.keys()].sort())) {
+      const member = this.#members.get(name);
+      if (member !== undefined) sorted.set(name, member);
+    }
+    [this.#members, this.#listed] = [sorted, undefined];
   }
 
   /** @param {string} prefix */
@@ -130,13 +169,12 @@ class Directory {
       if (kinds.get(segment) !== this.#kinds.get(segment)) this.changed.add(segment);
     }
     this.#kinds = kinds;
-    this.#isList = parts.some((part) => part.list);
+    this.#hasListType = parts.some((part) => part.list);
     this.#order = parts.flatMap((part) => (Array.isArray(part.order) ? part.order : []));
-    this.#sorted = false;
   }
 
-  /** @param {string} prefix @param {string} segment */
-  #update(prefix, segment) {
+  /** @param {Map<string, unknown>} changes @param {string} prefix @param {string} segment @param {(() => void)[]} commits */
+  #update(changes, prefix, segment, commits) {
     const [name, child] = [unescape(segment), this.children.get(segment)];
     const other = this.#segments.get(name) ?? segment;
     if (other !== segment && this.children.has(other)) {
@@ -146,17 +184,26 @@ class Directory {
     }
     if (child === undefined) {
       this.#segments.delete(name);
-      this.#members.delete(name);
+      changes.set(name, undefined);
       return;
     }
     this.#segments.set(name, segment);
-    this.#sorted &&= this.#members.has(name);
-    const value =
-      child instanceof Directory
-        ? child.render(`${prefix}${segment}.`)
-        : scalar(child, this.#kinds.get(segment));
-    this.#members.set(name, value);
+    const isDirectory = child instanceof Directory;
+    if (isDirectory) child.check(`${prefix}${segment}.`, commits);
+    changes.set(name, isDirectory ? child : scalar(child, this.#kinds.get(segment)));
   }
+}
+
+/** @param {unknown} member @returns {any} */
+export const valueOf = (member) => (member instanceof Directory ? member.value : member);
+
+/** The part of a member's value that the names lead to. Of the directories on the way, only lists are built. @param {unknown} member @param {string[]} names */
+export function find(member, names) {
+  for (const name of names) {
+    if (!(member instanceof Directory)) return undefined;
+    member = member.member(name);
+  }
+  return valueOf(member);
 }
 
 /** The subtree at a root. All paths are whole paths at or below it, or paths for which `isTypes` is true. */
@@ -228,10 +275,15 @@ export class Document {
     for (const [path, value] of keys) this.set(path, value);
   }
 
-  /** The same value as before if nothing has changed. After INVALID_VALUE, further changes may repair it. @returns {any} */
+  /** A scalar or a directory, for `valueOf` and `find`. After INVALID_VALUE, the last result keeps its value. @returns {unknown} */
   render() {
     const value = this.#keys.get(this.#root) ?? null;
-    if (value === null) return this.#top.render(this.#prefix);
+    if (value === null) {
+      /** @type {(() => void)[]} */ const commits = [];
+      this.#top.check(this.#prefix, commits);
+      for (const commit of commits) commit();
+      return this.#top;
+    }
     const paths = [...this.#keys.keys()].filter(
       (path) => path !== this.#root && this.isTypes(path),
     );

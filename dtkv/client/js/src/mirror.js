@@ -2,7 +2,10 @@
 
 import { inspect } from 'node:util';
 import { Waiters, onAbort } from './abort.js';
+import { find, valueOf } from './document.js';
 import { DongtingError, codes, naming } from './errors.js';
+import { splitPath } from './names.js';
+import * as op from './operations.js';
 import { checkOptions, optionsAt } from './options.js';
 import { Subtree } from './subtree.js';
 
@@ -45,8 +48,17 @@ export class Mirror {
   }
 
   get value() {
+    return valueOf(this.#root);
+  }
+
+  /** @type {import('../index.js').Mirror['get']} */
+  get(path) {
+    return find(this.#root, splitPath(op.text(path)));
+  }
+
+  get #root() {
     if (this.#subtree.over && this.error && !this.#closed) throw this.error;
-    return this.#subtree.value;
+    return this.#subtree.root;
   }
 
   get stale() {
@@ -58,10 +70,10 @@ export class Mirror {
   }
 
   #advance() {
-    const { value, error } = this.#subtree;
+    const { root, error } = this.#subtree;
     this.#due = false;
     this.#client.enter(() => this.#subtree.advance());
-    if (value !== undefined && this.error && this.error.message !== error?.message) {
+    if (root !== undefined && this.error && this.error.message !== error?.message) {
       const state = this.#subtree.over ? 'has ended' : 'keeps its last value';
       this.#warn(`${state}: ${this.error.message}`);
     }
@@ -77,7 +89,7 @@ export class Mirror {
   /** @param {MirrorOptions<any>['onChange']} onChange @param {MirrorOptions<any>['onStale']} onStale */
   async #callBack(onChange, onStale) {
     for (let value, stale = false; !this.#closed;) {
-      const latest = this.#subtree.value;
+      const latest = onChange && valueOf(this.#subtree.root);
       if (!Object.is(value, latest)) await this.#call(onChange, (value = latest));
       else if (stale === this.stale) {
         if (this.#subtree.over) return;

@@ -22,7 +22,7 @@ const LOCK_OR_TOPIC = protocol.NODE_LOCK | protocol.NODE_TOPIC;
 const stored = (bytes) => bytes && (isUtf8(bytes) ? toText(bytes) : Buffer.from(bytes));
 
 export class Subtree {
-  /** @type {any} */ value = undefined; // until it is loaded
+  /** @type {unknown} */ root = undefined; // what the document has last rendered
   /** @type {Error | undefined} */ error = undefined;
   stale = true;
   over = false;
@@ -123,7 +123,7 @@ export class Subtree {
       }
     }
     try {
-      if (this.#changed) [this.value, this.error] = [this.#document.render(), undefined];
+      if (this.#changed) [this.root, this.error] = [this.#document.render(), undefined];
     } catch (error) {
       this.error = /** @type {Error} */ (error);
     }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { Document } from '../src/document.js';
+import { Document, find, valueOf } from '../src/document.js';
 import { joinPath, op, splitPath, version } from '../src/index.js';
 
 /** @param {string} path */
@@ -13,7 +13,7 @@ const cases = load('../../../../tests/clients/documents.json');
 /** @param {Record<string, string | null>} keys */
 function render(keys, document = new Document('')) {
   document.replace(new Map(Object.entries(keys)));
-  return document.render();
+  return valueOf(document.render());
 }
 
 test('the shared names', () => {
@@ -34,10 +34,44 @@ test('the shared documents, each after each other', () => {
       for (const { about, keys, gives, fails, ordered } of [first, second]) {
         if (fails) assert.throws(() => render(keys, document), new RegExp(fails), about);
         else assert.deepEqual(render(keys, document), gives, about);
-        if (ordered) assert.deepEqual(Object.keys(document.render()), Object.keys(gives), about);
+        if (!ordered) continue;
+        assert.deepEqual(Object.keys(render(keys, document)), Object.keys(gives), about);
       }
     }
   }
+});
+
+/** Everything in a value is found by its names. @param {unknown} root @param {any} part @param {string[]} names */
+function assertFound(root, part, names = []) {
+  for (const [name, member] of part instanceof Object ? Object.entries(part) : []) {
+    assertFound(root, member, [...names, name]);
+  }
+  for (const name of ['length', '99']) assert.equal(find(root, [...names, name]), undefined);
+  assert.deepEqual(find(root, names), part);
+}
+
+test('a value that nobody has read outlasts invalid keys', () => {
+  const document = new Document('');
+  const all = /** @type {any[]} */ (cases.documents);
+  for (const { keys, gives } of all.filter(({ fails }) => !fails)) {
+    for (const invalid of all.filter(({ fails }) => fails)) {
+      document.replace(new Map(Object.entries(keys)));
+      const root = document.render();
+      assert.throws(() => render({ first: null, 'first.x': '1', ...invalid.keys }, document));
+      assertFound(root, gives);
+    }
+  }
+});
+
+test('changes and lookups build no directory', (t) => {
+  const document = new Document('');
+  const freeze = t.mock.method(Object, 'freeze');
+  for (const name of ['b', '__proto__', 'a']) {
+    document.set(`d.${name}`, name);
+    assert.equal(find(document.render(), ['d', name]), name);
+  }
+  assert.equal(freeze.mock.callCount(), 0);
+  assert.deepEqual(Object.keys(valueOf(document.render()).d), ['__proto__', 'a', 'b']);
 });
 
 test('the shared single keys', () => {
