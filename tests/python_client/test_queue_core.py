@@ -76,6 +76,31 @@ class Workers(unittest.TestCase):
             self.assertEqual(self.world.result(worker.next(1)), [])
         self.assertIn("job 1: lost before the start", logs.output[0])
 
+    def test_only_workers_that_wait_for_a_drained_queue_are_woken(self) -> None:
+        self.answers[do.TAKE] = [0, 9, [5, TOKEN, 0, LEASE_S * 1000, 0, 0, 1]]
+        self.answers[do.TAKE_READ] = None
+        other = Worker(self.world.engine, Options(), "t", "other", drain=True)
+        for worker in self.worker(drain=True), self.worker(), other:
+            self.world.start(worker.next(1))
+        self.world.run(0.01)
+        self.answers[do.TAKE] = [0, 9, [5, 0, 0, LEASE_S * 1000, 0, 0, 0]]
+        self.assertEqual(self.world.result(self.worker(drain=True).next(1)), [])
+        self.assertEqual([asked.body[0] for asked in self.sent(do.TAKE_END)], [b"t.q"])
+
+    def test_the_waits_of_a_draining_worker_grow_until_it_gets_a_job(self) -> None:
+        empty = [0, 9, [5, 0, 0, LEASE_S * 1000, 0, 0, 1]]
+        takes = iter([*[empty] * 7, TAKEN, WAITING])
+        self.world.answer = lambda asked: (
+            next(takes)
+            if asked.operation == do.TAKE
+            else self.answers.get(asked.operation, NOT_HELD)
+        )
+        worker = self.worker(drain=True)
+        while jobs := self.world.result(worker.next(1)):
+            jobs[0].claim.settled = True
+        waits = [asked.body[2] for asked in self.sent(do.TAKE)]
+        self.assertEqual(waits, [0, 40, 80, 160, 320, 500, 500, 500, 20])
+
     def test_a_worker_that_stops_without_the_answer_to_its_take_says_so(self) -> None:
         worker = self.worker()
         self.answers[do.TAKE] = None

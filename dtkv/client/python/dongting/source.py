@@ -7,14 +7,15 @@ from . import codes
 from .call import is_outage
 from .engine import Engine, Options
 from .errors import Closed
-from .kernel import FOREVER, log
+from .kernel import FOREVER, backoff, log
 from .operations import Reply, refusal, to_text
 from .queues import BLOCKS
 from .reader import RETRY_S, WAIT_S
 from .take import UNSETTLED, Take
 
 IDLE_S = 60.0  # how long a take waits at the node, unless its lease is shorter
-DRAIN_S = 0.5  # the same with drain: only a new take shows that other workers have finished
+# The same with drain, doubled up to the second: only a new take shows that other clients have finished.
+DRAIN_S = (0.02, 0.5)
 RETRIED = (codes.SESSION_UNKNOWN, codes.SESSION_WINDOW_FULL, codes.CORRUPT, codes.READ_ONLY)
 LIMITS = {
     "dead_letters": "it has too many dead letters",
@@ -52,6 +53,7 @@ class Source:
         self._engine = engine
         self._terms = terms
         self._queue_id = 0
+        self._empty_takes = 0  # since the last job
         self._take: Optional[Take] = None  # the latest one
         self._ahead: Optional[Take] = None  # its successor, if that was asked for early
         self._answering_group = engine.places.route([path])
@@ -99,13 +101,15 @@ class Source:
         """Send the next request, if one is needed. Returns the take once its jobs can start."""
         if self._engine.closing:
             raise Closed()
-        take, wait = self.current(), min(wait, DRAIN_S if self._terms.drain else IDLE_S)
+        limit = backoff(DRAIN_S, self._empty_takes) if self._terms.drain else IDLE_S
+        take, wait = self.current(), min(wait, limit)
         if not take:
             await self._ask(wait)
         elif not take.unstarted:
             await self._check(await self._read(take, min(wait, WAIT_S)))
             self.had_jobs = take.holding
         elif not take.is_doubtful() or await self._check(await take.extend()):
+            self._empty_takes = 0
             return take
         return None
 
@@ -143,10 +147,20 @@ class Source:
         self.asked_at, self.had_jobs = self._engine.kernel.now, take.holding
         if not await self._check(reply):
             return
+        self._empty_takes += not take.holding
         self._queue_id, _, _, _, missed, blocked, unfinished = reply.body[:7]
         self._report(missed, BLOCKS.get(blocked, "unknown"))
+        take.awaits_drain = self._terms.drain and unfinished > 0
         if take is self._take:
             self.answered, self.drained = True, self._terms.drain and not unfinished
+            if self.drained:
+                self._wake_others()
+
+    def _wake_others(self) -> None:
+        """The node does not tell waiting takes that the queue is drained. Once they end, their workers ask again."""
+        for take in list(self._engine.takes):
+            if take.path == self.path and take.awaits_drain and not take.holding:
+                take.end()
 
     def _report(self, missed: int, blocked: Optional[str]) -> None:
         name = to_text(self.path)

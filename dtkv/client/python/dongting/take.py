@@ -68,6 +68,7 @@ class Take:
         self.unstarted: Deque[Delivery] = deque()  # read, but not handed to the application
         self.holding = False  # it has been given jobs
         self.ahead_until = -FOREVER  # until then, the next take may go with the last ack
+        self.awaits_drain = False  # its worker waits for unfinished messages
         self.read_all = False
         self.rest_until = 0.0  # its worker starts no job before this time
         self.timeout_at = FOREVER  # of the started jobs
@@ -85,7 +86,7 @@ class Take:
         self._partitioned = partitioned
         self._engine = engine
         self._kernel = kernel = engine.kernel
-        self._path: bytes = body[0]
+        self.path: bytes = body[0]
         self._job_timeout = job_timeout
         self._token = self._lease_ms = self._offset = 0
         self._unread = 0  # of the jobs that the reply counted; retention may hide some
@@ -130,12 +131,12 @@ class Take:
         return is_wanted and now > self._renewed + min(self.lease, self._engine.session_ttl) / 2
 
     def extension(self) -> Request[Any]:
-        return raw(do.TAKE_EXTEND, [self._path, self._token, self._lease_ms])
+        return raw(do.TAKE_EXTEND, [self.path, self._token, self._lease_ms])
 
     def failures(self) -> List[Request[Any]]:
         """What fails the started jobs in place of an engine that is blocked. Any thread may ask."""
         offsets = [job.claim.offset for job in self._started if not job.claim.settled]
-        head = [self._path, self._token, do.FAIL]
+        head = [self.path, self._token, do.FAIL]
         return [raw(do.SETTLE, [*head, offset, 1, None, BLOCKED]) for offset in offsets]
 
     def farewell(self, now: float) -> List[Request[Any]]:
@@ -143,11 +144,11 @@ class Take:
         if not (self._token and self._releases):
             return []
         failures = self.failures() if now >= self.timeout_at else []
-        return [*failures, raw(do.TAKE_END, [self._path, self._token])]
+        return [*failures, raw(do.TAKE_END, [self.path, self._token])]
 
     async def read(self, wait: float) -> Reply:
         """Add the next page of jobs to `unstarted`, unless it takes longer than a lease."""
-        sent, body = self._kernel.now, [self._path, self._token, self._offset, round(wait * 1000)]
+        sent, body = self._kernel.now, [self.path, self._token, self._offset, round(wait * 1000)]
         options = self.options._replace(timeout=self.options.timeout + wait, wait=wait)
         if self.reading is None:
             self.reading = sent + (0.0 if self.holding else wait)
@@ -186,7 +187,7 @@ class Take:
             if reply.code != SUCCESS:  # it has no jobs, or the group is down
                 self.reading = kernel.now
             elif looked >= end:
-                log.warning(TOO_SLOW, to_text(self._path), self.lease)
+                log.warning(TOO_SLOW, to_text(self.path), self.lease)
                 self.is_given_back = True
                 self.end()
                 return
@@ -260,7 +261,7 @@ class Take:
             if code not in GONE:
                 fates.setdefault(fate, []).append(claim.offset)
         for fate, offsets in fates.items():
-            log.warning("%r: %s %s", to_text(self._path), name_jobs(offsets), fate)
+            log.warning("%r: %s %s", to_text(self.path), name_jobs(offsets), fate)
         if codes.difference(GONE, [SUCCESS]):
             self._releases = False
         if codes != {SUCCESS}:
@@ -281,9 +282,9 @@ class Take:
         else:
             reason = NOT_APPLIED if claim.explicit and reason == UNSETTLED else reason
             how, fate = [do.FAIL, claim.offset, 1, None, reason], f"failed: {reason}"
-        reply = await self._engine.ask(raw(do.SETTLE, [self._path, self._token, *how]), options)
+        reply = await self._engine.ask(raw(do.SETTLE, [self.path, self._token, *how]), options)
         if reply.code != SUCCESS:
-            fate = f"may stay held until the lease ends: {do.refusal(reply, self._path)!r}"
+            fate = f"may stay held until the lease ends: {do.refusal(reply, self.path)!r}"
         return reply.code, fate
 
     async def extend(self, persists: Optional[Callable[[], bool]] = None) -> Reply:
@@ -301,7 +302,7 @@ class Take:
         over = claim.settled or claim.lost
         reply = Reply.own(NOT_HELD) if over else await self.extend(self._working)
         if reply.code != SUCCESS:
-            raise do.refusal(reply._replace(code=NOT_HELD) if claim.lost else reply, self._path)
+            raise do.refusal(reply._replace(code=NOT_HELD) if claim.lost else reply, self.path)
         self._restart_timer()
 
     def end(self, reason: str = UNSETTLED) -> None:
@@ -326,7 +327,7 @@ class Take:
     def _accept(self, attempt: int, end: int, first: int, items: List[Any]) -> None:
         self._hold()
         for offset, item in enumerate(items, first):
-            claim = Claim(self._path, self._token, offset, self._working)
+            claim = Claim(self.path, self._token, offset, self._working)
             self.unstarted.append(Delivery(self, claim, do.to_message(offset, item), attempt))
         self._unread -= len(items)
         self._offset = first + len(items)
@@ -372,16 +373,16 @@ class Take:
     async def _finish(self) -> None:
         reason = await self.ending
         if (await self.asked).code == OUTCOME_UNKNOWN and not self._worker_runs():
-            log.warning("%r: %s", to_text(self._path), UNANSWERED)
+            log.warning("%r: %s", to_text(self.path), UNANSWERED)
         await self.fail_unsettled(reason)
         has_more = self.unstarted or self._unread > 0 or not self.read_all
         if self._token and self._releases and has_more:
             options = self.options.persisting(self._is_in_grace if self.holding else None)
-            reply = await self._engine.ask(raw(do.TAKE_END, [self._path, self._token]), options)
+            reply = await self._engine.ask(raw(do.TAKE_END, [self.path, self._token]), options)
             if self.holding and reply.code not in (SUCCESS, *GONE):
-                log.warning("unstarted jobs may lose an attempt: %r", do.refusal(reply, self._path))
+                log.warning("unstarted jobs may lose an attempt: %r", do.refusal(reply, self.path))
             elif reply.body == 0 and self.unstarted:
                 jobs = name_jobs([job.claim.offset for job in self.unstarted])
-                log.warning("%r: %s: %s", to_text(self._path), jobs, LOST)
+                log.warning("%r: %s: %s", to_text(self.path), jobs, LOST)
         self.unstarted.clear()
         self._engine.takes.discard(self)
