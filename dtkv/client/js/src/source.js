@@ -10,7 +10,8 @@ import { BLOCKS } from './topics.js';
 /** @import { Queue, WorkOptions } from '../index.js' */
 
 const IDLE_MS = 60000; // how long a take waits at the node, unless its lease is shorter
-const DRAIN_MS = 500; // the same with drain: only a new take shows that other workers have finished
+// The same with drain, doubled up to the second: only a new take shows that other clients have finished.
+const DRAIN_MS = [20, 500];
 export const PASSING = [
   codes.TIMEOUT,
   codes.OUTCOME_UNKNOWN,
@@ -41,6 +42,7 @@ export class Source {
   #options;
   #working;
   #queueId = 0;
+  #emptyTakes = 0; // since the last job
   /** @type {Take | undefined} */ #take;
   /** @type {Take | undefined} */ #ahead; // its successor, if that was asked for early
 
@@ -102,6 +104,7 @@ export class Source {
     signal.throwIfAborted();
     if (this.#place.closing) throw new DongtingError(codes.CLOSED);
     const take = this.current();
+    if (take?.holding) this.#emptyTakes = 0;
     if (take?.unstarted.length && !take.doubtful) return take;
     let confirmed = false;
     try {
@@ -122,11 +125,15 @@ export class Source {
     return confirmed ? take : undefined;
   }
 
+  get #drainWait() {
+    return Math.min(DRAIN_MS[0] * 2 ** this.#emptyTakes, DRAIN_MS[1]);
+  }
+
   /** @param {Take} take @param {AbortSignal} signal */
   async #read(take, signal) {
     const { client } = this.#place;
     const began = Math.min(client.now, take.reading);
-    await take.read(this.#options.drain ? DRAIN_MS : WAIT_MS, signal);
+    await take.read(this.#options.drain ? this.#drainWait : WAIT_MS, signal);
     // A rest leaves the link to the client's other workers.
     if (take.isGivenBack) await pause(client.now - began, signal);
   }
@@ -134,7 +141,7 @@ export class Source {
   /** @param {AbortSignal} signal */
   async #ask(signal) {
     // The first take does not wait, so its OVER_QUOTA means that the queue cannot be created.
-    const wait = this.#options.drain ? DRAIN_MS : IDLE_MS;
+    const wait = this.#options.drain ? this.#drainWait : IDLE_MS;
     const take = this.#ahead ?? this.#newTake(this.#queueId ? wait : 0);
     [this.#take, this.#ahead] = [take, undefined];
     const [id, , count, , missed, block, unfinished] = await unlessAborted(take.asked, signal);
@@ -147,8 +154,18 @@ export class Source {
     }
     [this.#queueId, this.missed, this.blocked] = [id, missed, blocked];
     [this.askedAt, this.hadJobs] = [this.#place.client.now, count > 0];
+    if (!count) this.#emptyTakes++;
+    take.awaitsDrain = Boolean(this.#options.drain) && unfinished > 0;
     if (take !== this.#take) return;
     [this.answered, this.drained] = [true, Boolean(this.#options.drain) && !unfinished];
+    if (this.drained) this.#wakeOthers();
+  }
+
+  /** The node does not tell waiting takes that the queue is drained. Once they end, their workers ask again. */
+  #wakeOthers() {
+    for (const take of this.#place.takes) {
+      if (take.path === this.path && take.awaitsDrain && !take.holding) void take.end();
+    }
   }
 
   /** @param {string} text */

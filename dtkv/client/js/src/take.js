@@ -69,6 +69,7 @@ export class Take {
   #neighbours = 0; // other handlers, which may block the event loop
   #credit = 0; // so many ms of that do not count towards the job timeout
   #looked = 0; // when that was last measured
+  awaitsDrain = false; // its worker waits for unfinished messages
   restUntil = 0; // its worker starts no job before this time
   reading = Infinity; // since when its next page is due
   isGivenBack = false; // that page has taken too long
@@ -117,6 +118,11 @@ export class Take {
   get spent() {
     const over = !this.token || this.#ending !== undefined || this.#session?.over;
     return over || (this.#readAll && !this.unstarted.length);
+  }
+
+  /** It has been given jobs. */
+  get holding() {
+    return this.#keeper !== undefined;
   }
 
   /** An extension is overdue, as after a pause of the program. The jobs may be lost. */
@@ -269,7 +275,7 @@ export class Take {
     const [body, timeout] = [encode([this.path, ...rest]), this.#options.timeout + wait];
     const write = operation !== protocol.TAKE_READ;
     const request = { operation, body, paths: [this.path], write, timeout, persists };
-    const reading = { patient: !write, isComing: !write && this.#keeper !== undefined };
+    const reading = { patient: !write, isComing: !write && this.holding };
     const reply = await this.#client.request({ ...request, ...reading }, signal);
     if (reply.code) throw refusal(reply, this.path);
     return reply.body;

@@ -6,6 +6,7 @@ import { getEventListeners, once } from 'node:events';
 import { after, test } from 'node:test';
 import { setImmediate as turn, setTimeout as sleep } from 'node:timers/promises';
 import { connect, op } from '../../src/index.js';
+import { Take } from '../../src/take.js';
 
 const HOUR = 3600000;
 const UNSETTLED = 'the worker left the job unsettled';
@@ -63,6 +64,27 @@ test('run takes the next job with an ack, and releases it at a stop', async () =
     jobs.map((job) => [job.offset, job.state, job.attempts]),
     [[1, 'ready', 0]],
   );
+});
+
+test('a draining worker that waits is woken by the one that finishes', async (t) => {
+  await fill('woken', 1);
+  const [first, second] = [1, 2].map(() => store.work('woken', 'q', { drain: true }));
+  const job = await next(first);
+  const { read } = Take.prototype;
+  const [waiting, acknowledged] = [Promise.withResolvers(), Promise.withResolvers()];
+  t.mock.method(Take.prototype, 'read').mock.mockImplementation(
+    /** @this {Take} */ function (wait, signal) {
+      waiting.resolve({ wait, end: t.mock.method(this, 'end') });
+      return acknowledged.promise.then(() => read.call(this, wait, signal));
+    },
+  );
+  const last = second.next();
+  const { wait, end } = await waiting.promise;
+  await job.ack();
+  assert.ok((await first.next()).done);
+  assert.deepEqual([wait, end.mock.callCount()], [80, 1]);
+  acknowledged.resolve(undefined);
+  assert.ok((await last).done);
 });
 
 test('run settles a job unless a transaction has, and survives a lost one', async () => {
