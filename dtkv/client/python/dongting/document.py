@@ -163,8 +163,9 @@ class Snapshot:
         for name, member in self._changes.items():
             if member is MISSING:
                 members.pop(name, None)
-            else:
-                (members if name in members else added)[name] = value_of(member)
+            else:  # `value_of` would add a stack frame for each level of a deep tree
+                value = member.build()[1] if type(member) is Snapshot else member
+                (members if name in members else added)[name] = value
         if added:
             return FrozenDict(chain.from_iterable(_runs(members, added)))
         return FrozenDict(members)
