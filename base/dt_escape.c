@@ -32,12 +32,34 @@ static void s_escape_byte (dt_buffer_t *out, uint8_t byte)
     dt_buffer_append (out, named ? named : text, named ? 2 : 4);
 }
 
+// Copy the printable ASCII at the start that is not special, and return its length.
+static size_t s_copy_plain (dt_buffer_t *out, const uint8_t *data, size_t bytes,
+                            const char *special)
+{
+    uint64_t plain[4] = {UINT64_MAX << ' ', UINT64_MAX >> 1};
+    for (const uint8_t *each = (const uint8_t *) special; *each; each++) {
+        plain[*each / 64] &= ~(1ULL << *each % 64);
+    }
+    size_t length = 0;
+    while (length < bytes && plain[data[length] / 64] >> data[length] % 64 & 1) {
+        length++;
+    }
+    dt_buffer_append (out, data, length);
+    return length;
+}
+
 static void s_escape (dt_buffer_t *out, const void *data, size_t bytes, const char *special,
                       bool keeps_layout)
 {
     const uint8_t *place = data;
     while (bytes > 0) {
-        size_t length = dt_utf8_length (place, bytes);
+        size_t length = *place < 0x80 ? s_copy_plain (out, place, bytes, special) : 0;
+        if (length > 0) {
+            place += length;
+            bytes -= length;
+            continue;
+        }
+        length = dt_utf8_length (place, bytes);
         // C1 control characters (U+0080 .. U+009F) steer terminals as C0 ones do.
         bool control = length == 1 ? place[0] < 0x20 || place[0] == 0x7f
                                    : length == 2 && place[0] == 0xc2 && place[1] < 0xa0;
@@ -81,6 +103,10 @@ void dt_escape_json (dt_buffer_t *out, const void *data, size_t bytes)
     const uint8_t *place = data;
     dt_buffer_append (out, "\"", 1);
     for (size_t i = 0; i < bytes; i++) {
+        i += place[i] < 0x80 ? s_copy_plain (out, place + i, bytes - i, "\"\\") : 0;
+        if (i == bytes) {
+            break;
+        }
         size_t layout = dt_layout_control_length (place + i, bytes - i);
         if (place[i] == '"' || place[i] == '\\') {
             dt_buffer_append (out, "\\", 1);

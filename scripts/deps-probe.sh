@@ -57,6 +57,7 @@ libssl-dev              library openssl openssl/ssl.h
 libsodium-dev           library libsodium sodium.h
 libyaml-dev             library yaml-0.1 yaml.h
 libpcre2-dev            library libpcre2-8 pcre2.h
+libsimdjson-dev         library simdjson simdjson.h
 nlohmann-json3-dev      library nlohmann_json nlohmann/json.hpp
 libmsgpack-dev          header  msgpack.h
 libhttp-parser-dev      header  http_parser.h

@@ -1,9 +1,10 @@
 dt_need (JANSSON jansson)
+dt_need (SIMDJSON simdjson)
 dt_need (SODIUM libsodium)
 
 file (GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 list (FILTER sources EXCLUDE REGEX "^etcd/") # A library of its own, which only dtctl links.
 dt_library (dt_service
-    SOURCES ${sources}
+    SOURCES ${sources} service_json_load.cpp
     LINK dt_backup dt_cluster dt_config dt_dtkv_core dt_client dt_protocol dt_base_posix dt_base
-         PkgConfig::JANSSON PkgConfig::SODIUM Threads::Threads)
+         PkgConfig::JANSSON PkgConfig::SIMDJSON PkgConfig::SODIUM Threads::Threads)

@@ -167,6 +167,22 @@ static bool s_ends_word (char byte)
 }
 
 // The sizes are those of jansson 2.14 with 64-bit pointers, and include the allocator's overhead.
+// The position behind the quote that ends a string, whose text begins at `start`.
+static size_t s_string_end (const char *data, size_t bytes, size_t start)
+{
+    for (const char *quote = data + start;
+         (quote = memchr (quote, '"', (size_t) (data + bytes - quote))); quote++) {
+        const char *first = quote; // Of the backslashes before it.
+        while (first[-1] == '\\') {
+            first--;
+        }
+        if ((quote - first) % 2 == 0) {
+            return (size_t) (quote - data) + 1;
+        }
+    }
+    return bytes + 1;
+}
+
 size_t service_json_cost (const void *text, size_t bytes)
 {
     enum { OBJECT = 224, ARRAY = 128, STRING = 80, NUMBER = 32, SLOT = 48, PARSER = 4096 };
@@ -176,10 +192,7 @@ size_t service_json_cost (const void *text, size_t bytes)
         const size_t start = at;
         const char byte = data[at++];
         if (byte == '"') {
-            while (at < bytes && data[at] != '"') {
-                at += data[at] == '\\' ? 2 : 1;
-            }
-            at++;
+            at = s_string_end (data, bytes, at);
             cost += STRING;
         } else if (byte == '{' || byte == '[' || byte == ',') {
             cost += byte == '{' ? OBJECT : byte == '[' ? ARRAY : SLOT;

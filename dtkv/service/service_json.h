@@ -16,6 +16,9 @@ typedef struct {
     char text[300];
 } service_problem_t;
 
+// The same as json_loadb, but faster for a long text.
+json_t *service_json_load (const void *text, size_t bytes, size_t flags, json_error_t *error);
+
 // Fill in a problem with the code DT_INVALID. Returns false.
 bool service_json_fail (service_problem_t *problem, const char *format, ...)
     __attribute__ ((format (printf, 2, 3)));

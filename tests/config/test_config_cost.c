@@ -230,6 +230,46 @@ static const s_shape_t BODIES[] = {
     {"", "[0.", "1", "]"},
 };
 
+static const char *const ODD_VALUES[] = {
+    "null,true,false,-0,1.5,1e2,-9223372036854775808,9223372036854775807",
+    "9223372036854775808",
+    "18446744073709551616",
+    "1e999",
+    "1e-999",
+    "01",
+    "1.",
+    "nul",
+    "0,",
+    "\"\\u0000\"",
+    "{\"\\u0000\":0}",
+    "{\"a\":0,\"a\":1}",
+    "{\"b\":{},\"a\":[]}",
+    "\"\\ud83d\\ude00\\n\\\\\"",
+    "\"\\ud83d\"",
+    "\"\\ude00\"",
+    "\"\\ud83d\\u0041\"",
+    "\"\xc0\x80\"",
+    "\"\xed\xa0\x80\"",
+    "\"\t\"",
+    "\f0",
+    "0] [0",
+    "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[0]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]]",
+};
+
+START_TEST (a_long_body_is_read_as_jansson_reads_it)
+{
+    const size_t flags = JSON_REJECT_DUPLICATES | (_i % 2 ? JSON_ALLOW_NUL : 0);
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "[\"%0600d\",%s]", 0, ODD_VALUES[_i / 2]);
+    json_t *wanted = json_loadb ((char *) text.data, text.bytes, flags, NULL);
+    json_t *found = service_json_load (text.data, text.bytes, flags, NULL);
+    ck_assert_msg (wanted ? json_equal (wanted, found) : !found, "%s", ODD_VALUES[_i / 2]);
+    json_decref (wanted);
+    json_decref (found);
+    dt_buffer_deinit (&text);
+}
+END_TEST
+
 START_TEST (a_body_takes_no_more_than_was_counted)
 {
     const s_shape_t *shape = &BODIES[_i / 2];
@@ -340,6 +380,7 @@ int main (void)
     tcase_add_test (tests, reading_stops_when_memory_is_refused);
     tcase_add_test (tests, yaml_that_takes_quadratic_time_is_refused);
     tcase_add_loop_test (tests, a_body_takes_no_more_than_was_counted, 0, 2 * COUNT (BODIES));
+    tcase_add_loop_test (tests, a_long_body_is_read_as_jansson_reads_it, 0, 2 * COUNT (ODD_VALUES));
     tcase_add_loop_test (tests, stored_keys_take_no_more_than_their_cost, 0, COUNT (TREES));
     tcase_add_loop_test (tests, types_take_no_more_than_their_cost, 0, 2);
     suite_add_tcase (suite, tests);

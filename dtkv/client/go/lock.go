@@ -69,7 +69,7 @@ func (c *Client) Leader(ctx context.Context, election Path) (value []byte, token
 			Contenders []struct {
 				Holds bool
 				Token number
-				Value blob
+				Value shown
 			}
 		}
 	}
@@ -79,7 +79,7 @@ func (c *Client) Leader(ctx context.Context, election Path) (value []byte, token
 	for _, lock := range page.Items {
 		for _, contender := range lock.Contenders {
 			if lock.Path == election && contender.Holds {
-				return contender.Value, int64(contender.Token), nil
+				return contender.Value.bytes(), int64(contender.Token), nil
 			}
 		}
 	}

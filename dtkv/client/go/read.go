@@ -19,13 +19,13 @@ type Item struct {
 type wireItem struct {
 	Path           Path
 	Kind           string
-	Value          blob
+	Value          shown
 	Index, Version number
 	Removed        bool
 }
 
 func (w wireItem) item() Item {
-	return Item{w.Path, w.Kind, w.Value, int64(w.Index), int64(w.Version)}
+	return Item{w.Path, w.Kind, w.Value.bytes(), int64(w.Index), int64(w.Version)}
 }
 
 // A View reads the tree at one moment. The View that a Client embeds always reads the present.

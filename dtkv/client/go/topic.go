@@ -47,17 +47,17 @@ type Record struct {
 }
 
 type wireRecord struct {
-	Value, Key blob
-	Headers    []struct{ Name, Value blob }
+	Value, Key shown
+	Headers    []struct{ Name, Value shown }
 	Offset     number
 	TimeMs     number `json:"time_ms"`
 	Attempt    int
 }
 
 func (w wireRecord) record() Record {
-	message := Message{Value: w.Value, Key: w.Key}
+	message := Message{Value: w.Value.bytes(), Key: w.Key.bytes()}
 	for _, header := range w.Headers {
-		message.Headers = append(message.Headers, Header{string(header.Name), header.Value})
+		message.Headers = append(message.Headers, Header{string(header.Name.bytes()), header.Value.bytes()})
 	}
 	return Record{message, int64(w.Offset), time.UnixMilli(int64(w.TimeMs))}
 }
@@ -66,13 +66,17 @@ func opWithMessages(do string, path Path, messages []Message) Op {
 	if len(messages) == 0 {
 		return Op{err: invalid("there are no messages for %s", path)}
 	}
-	encoded := make([]object, len(messages))
+	encoded := make([]struct {
+		Value   any      `json:"value"`
+		Key     any      `json:"key,omitempty"`
+		Headers []object `json:"headers,omitempty"`
+	}, len(messages))
 	for i, message := range messages {
-		headers := make([]object, len(message.Headers))
-		for j, header := range message.Headers {
-			headers[j] = object{"name": blob(header.Name), "value": blob(header.Value)}
+		encoded[i].Value, encoded[i].Key = blob(message.Value), blob(message.Key)
+		for _, header := range message.Headers {
+			fields := object{"name": blob([]byte(header.Name)), "value": blob(header.Value)}
+			encoded[i].Headers = append(encoded[i].Headers, fields)
 		}
-		encoded[i] = object{"value": blob(message.Value), "key": blob(message.Key), "headers": headers}
 	}
 	return newOp(do, path, object{"messages": encoded})
 }

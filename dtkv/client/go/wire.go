@@ -2,7 +2,6 @@ package dongting
 
 import (
 	"bytes"
-	"encoding/json"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -11,45 +10,54 @@ import (
 // object is a JSON object in a request.
 type object map[string]any
 
-// blob is the API's form of bytes. A nil blob is null.
-type blob []byte
-
-func (b blob) MarshalJSON() ([]byte, error) {
-	switch {
-	case b == nil:
-		return []byte("null"), nil
-	case utf8.Valid(b):
-		const overhead = len(`{"base64":""}`)
-		if text, err := json.Marshal(string(b)); len(text) <= len(b)*4/3+overhead { // An escape takes up to 6 bytes.
-			return text, err
+// blob returns the API's form of bytes, as a copy. Nil is null.
+func blob(data []byte) any {
+	if data == nil {
+		return nil
+	}
+	escaped := 0
+	for _, each := range data {
+		if each < ' ' || each == '"' || each == '\\' || each == '<' || each == '>' || each == '&' || each == 0xe2 {
+			escaped++
 		}
 	}
-	return json.Marshal(object{"base64": []byte(b)})
+	if 5*escaped <= len(data)/3+len(`{"base64":""}`) && utf8.Valid(data) { // An escape takes up to 6 bytes.
+		return string(data)
+	}
+	return object{"base64": append([]byte{}, data...)}
 }
 
-func (b *blob) UnmarshalJSON(data []byte) error {
-	var forms struct {
-		Text   *string
-		Base64 []byte
+// shown is the form of bytes in a response. A method UnmarshalJSON would scan each value three times more.
+type shown struct {
+	Text   *string
+	Base64 []byte
+}
+
+func (s shown) bytes() []byte {
+	if s.Text != nil {
+		return []byte(*s.Text)
 	}
-	err := json.Unmarshal(data, &forms)
-	*b = forms.Base64
-	if forms.Text != nil {
-		*b = []byte(*forms.Text)
-	}
-	return err
+	return s.Base64
 }
 
 // notNull copies the value of a key, for which nil is the same as empty.
-func notNull(value []byte) blob {
-	return append(blob{}, value...)
+func notNull(value []byte) any {
+	if value == nil {
+		return ""
+	}
+	return blob(value)
 }
 
 // number is an integer in a response, where it is a string from 2^53 on.
 type number int64
 
 func (n *number) UnmarshalJSON(data []byte) error {
-	return json.Unmarshal(bytes.Trim(data, `"`), (*int64)(n))
+	if string(data) == "null" {
+		return nil
+	}
+	parsed, err := strconv.ParseInt(string(bytes.Trim(data, `"`)), 10, 64)
+	*n = number(parsed)
+	return err
 }
 
 func digits(n int64) string {

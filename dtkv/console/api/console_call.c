@@ -194,8 +194,7 @@ bool console_call_json (console_call_t *self, size_t flags, json_t **body)
     if (!console_body_admit_json (self)) {
         return false;
     }
-    *body = json_loadb (text->bytes ? (char *) text->data : "", text->bytes,
-                        JSON_REJECT_DUPLICATES | flags, &error);
+    *body = service_json_load (text->data, text->bytes, JSON_REJECT_DUPLICATES | flags, &error);
     return *body || console_invalid (self, "line %d: %s (column %d)", error.line,
                                      service_json_error (&error), error.column);
 }

@@ -84,8 +84,8 @@ static json_t *s_load_head (const console_frame_t *self, msgpack_slice_t frame,
     const dt_buffer_t *text = self->is_msgpack ? &translated : &head;
     json_error_t error;
     json_t *json = why ? NULL
-                       : json_loadb ((const char *) text->data, text->bytes,
-                                     JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+                       : service_json_load (text->data, text->bytes,
+                                            JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     if (!json) {
         (void) service_json_fail (problem, "%s; " FORM, why ? why : service_json_error (&error));
     }
