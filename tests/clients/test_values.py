@@ -263,6 +263,10 @@ def test_large_types_are_read_again_once_they_have_changed(workspace):
             for _ in range(4):
                 console.put("/v1/keys/http/k000001", b"1")
                 check_equal(store.get_text("http.k000001"), stored)
+                body = {"then": [{"do": "put", "path": "http/k000002", "value": "1"}]}
+                headers = {"Content-Type": "application/json"}
+                console.ask("POST", "/v1/transaction", json.dumps(body).encode(), headers)
+                check_equal(store.get_text("http.k000002"), stored)
         for member in "number", "boolean":
             store.put("http.%types", types(member))
             for _ in range(2):

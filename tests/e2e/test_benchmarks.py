@@ -51,6 +51,18 @@ def test_bench_zmq_api(workspace):
     check_lines(text, r"^processor time of a put, .* numbered [1-9]\d* us", 2)
 
 
+def test_bench_features(workspace):
+    text = output_of(workspace, "bench-features", "--size", "1000", "--seconds", "0.01")
+    check_lines(text, rf"^\| \w+ \| \w+ \| (C|Python) (\| {NUMBER} ){{3}}\|$", 80)
+
+
+def test_bench_go(workspace):
+    if not shutil.which("go"):
+        raise lib.Skipped("there is no Go")
+    text = output_of(workspace, "bench-go", "--seconds", "0.2", "--turns", "1")
+    check_lines(text, r"^\| (put|get|lock|jobs) \| \d+ \| [1-9]", 7)
+
+
 def test_bench_polls(workspace):
     script = os.path.join(lib.ROOT, "tests/bench/poll_bench.py")
     text = lib.run([script, workspace.build, "--rounds=1", "--pollers=20", "--polls=40"]).text

@@ -62,7 +62,7 @@ static void s_note (void *user, protocol_type_t member, const void *name, size_t
     const json_t *known = document_map_get (self->names, dt_bytes (name, bytes));
     const protocol_traits_t traits = (protocol_traits_t) json_integer_value (known);
     const unsigned mark = protocol_type_mark (member);
-    if (member == PROTOCOL_TYPE_ORDER && self->lookup->reads_orders) {
+    if (member == PROTOCOL_TYPE_ORDER && self->lookup->is_for_puts) {
         s_note_order (self, dt_bytes (name, bytes));
     }
     const bool is_always_kept =
@@ -178,30 +178,49 @@ static void s_read_some (document_lookup_t *self)
     dt_result_free (&result);
 }
 
+// Take the wanted names of a large directory from the cache, if that is up to date.
+static bool s_recall (document_lookup_t *self, dt_bytes_t prefix)
+{
+    dt_client_t *client = self->caller->client;
+    const dt_call_options_t options = s_options (self);
+    json_t *names = s_names (self, prefix), *found = NULL;
+    dt_buffer_t confirmed = {0}, indexes = {0};
+    protocol_traits_t traits;
+    bool holds = client_types_confirm (client, prefix, dt_text (""), &options, &traits, &confirmed);
+    for (void *at = json_object_iter (names); holds && at; at = json_object_iter_next (names, at)) {
+        dt_buffer_clear (&indexes);
+        holds = client_types_recall (client, prefix, document_map_name (at), &traits, &indexes) &&
+                indexes.bytes == confirmed.bytes &&
+                memcmp (indexes.data, confirmed.data, indexes.bytes) == 0;
+        document_map_set (&found, document_map_name (at), json_integer (traits));
+    }
+    if (holds) {
+        (void) json_object_update (names, found);
+        document_lookup_give (self, prefix, dt_bytes (NULL, 0));
+    }
+    json_decref (found);
+    dt_buffer_deinit (&confirmed);
+    dt_buffer_deinit (&indexes);
+    return holds;
+}
+
 bool document_lookup_get (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t name,
                           protocol_traits_t *traits)
 {
     (void) s_names (self, prefix);
-    while (document_map_get (self->waiting, prefix)) {
-        s_read_some (self);
+    if (document_map_get (self->waiting, prefix) &&
+        !(self->is_for_puts && s_recall (self, prefix))) {
+        const size_t before = self->read_bytes;
+        while (document_map_get (self->waiting, prefix)) {
+            s_read_some (self);
+        }
+        if (self->is_for_puts && !self->is_stale) {
+            const dt_call_options_t options = s_options (self);
+            client_types_note_read (self->caller->client, prefix, self->read_bytes - before,
+                                    &options);
+        }
     }
     const json_t *names = s_names (self, prefix);
     *traits = (protocol_traits_t) json_integer_value (document_map_get (names, name));
     return json_is_object (names) && self->cost <= self->caller->room->bytes_max;
-}
-
-void document_lookup_one (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t name)
-{
-    dt_client_t *client = self->caller->client;
-    const dt_call_options_t options = s_options (self);
-    protocol_traits_t traits;
-    dt_buffer_t indexes = {0};
-    if (client_types_confirm (client, prefix, name, &options, &traits, &indexes)) {
-        json_t *names = s_names (self, prefix);
-        document_map_set (&names, name, json_integer (traits));
-        document_lookup_give (self, prefix, dt_bytes (NULL, 0));
-    } else if (document_lookup_get (self, prefix, name, &traits) && !self->is_stale) {
-        client_types_note_read (client, prefix, self->read_bytes, &options);
-    }
-    dt_buffer_deinit (&indexes);
 }

@@ -17,9 +17,9 @@ typedef struct {
     json_t *waiting;   // Owned: the prefixes that have not been read yet.
     size_t cost;       // The memory of the secret names.
     size_t read_bytes; // Of all parts.
-    bool reads_orders;
-    json_t *orders; // Owned. For each prefix with an order, a map of its first 1,000 names.
-    json_t *denied; // Owned: the prefixes whose types the caller may not read.
+    bool is_for_puts;  // Orders are read, and a cached directory lists only the wanted names.
+    json_t *orders;    // Owned. For each prefix with an order, a map of its first 1,000 names.
+    json_t *denied;    // Owned: the prefixes whose types the caller may not read.
 } document_lookup_t;
 
 void document_lookup_deinit (document_lookup_t *self);
@@ -39,9 +39,5 @@ int document_lookup_ask (document_lookup_t *self, const dt_bytes_t *paths, size_
 
 // Take a directory for read, and add one of its parts, which may be empty.
 void document_lookup_give (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t part);
-
-// Read a directory for the sake of one name, with the help of client_types_cache.h. The directory may then
-// seem to list nothing else.
-void document_lookup_one (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t name);
 
 #endif // DOCUMENT_LOOKUP_H

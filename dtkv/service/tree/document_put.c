@@ -38,7 +38,7 @@ static bool s_can_have_type (dt_bytes_t path)
 void document_put_announce (document_lookup_t *lookup, dt_bytes_t path)
 {
     if (s_can_have_type (path)) {
-        lookup->reads_orders = true;
+        lookup->is_for_puts = true;
         document_lookup_want (lookup, document_prefix (path), document_segment (path));
     }
 }
@@ -184,9 +184,6 @@ static int s_put_one (service_caller_t *caller, dt_bytes_t path, dt_bytes_t *val
     document_lookup_t lookup = {.caller = caller};
     protocol_traits_t traits = 0;
     document_put_announce (&lookup, path);
-    if (s_can_have_type (path)) {
-        document_lookup_one (&lookup, document_prefix (path), document_segment (path));
-    }
     *value = document_put_value (&lookup, path, *value, buffer);
     if (s_can_have_type (path)) {
         (void) document_lookup_get (&lookup, document_prefix (path), document_segment (path),

@@ -71,6 +71,7 @@ class Http:
         self.connection = http.client.HTTPConnection(url.removeprefix("http://"))
         self.headers = {"Content-Type": "application/json"}
         self.headers |= {"Authorization": f"Bearer {token}"} if token else {}
+        self.sequence = 0
 
     def _ask(self, method: str, target: str, body: bytes | None = None) -> bytes:
         self.connection.request(method, f"/v1/{target}", body, self.headers)
@@ -98,7 +99,11 @@ class Http:
 
     def transaction(self, task: Task) -> None:
         then = [{"do": "increment", "path": task.path}]
-        self._json("transaction", {"if": [{"path": task.path, "exists": True}], "then": then})
+        self.sequence += 1
+        number = f"once=once/bench/http&sequence={self.sequence}"
+        self._json(
+            f"transaction?{number}", {"if": [{"path": task.path, "exists": True}], "then": then}
+        )
 
     def lock(self, task: Task) -> None:
         held = self._json(f"locks/{task.path}", {"do": "acquire", "lease_ms": 15000})
