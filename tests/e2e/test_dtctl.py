@@ -204,6 +204,30 @@ def test_a_batch_has_a_result_for_each_line(workspace):
     check_equal(node.ctl("ls", "-k").lines, ["b c", "e", "f"], "keys")
 
 
+def test_puts_and_removals_in_turn_share_log_entries_and_fail_separately(workspace):
+    node = workspace.node()
+
+    def applied():
+        return node.ctl("status", "-o", "json").record()["applied_index"]
+
+    lines = [line for i in range(300) for line in (f"put d.k {i}", f"put d.k {i}", "rm d.k")]
+    results = ["SUCCESS", "SUCCESS_OVERWRITE", "SUCCESS"] * 300
+    for failing, code, entries in ([], 0, 5), (["rm absent"], 3, 50):
+        before = applied()
+        text = "\n".join([*lines[:30], *failing, *lines[30:], f"put last{code} v"])
+        ran = node.ctl("batch", "-p", workspace.file("batch", text.encode()), code=code)
+        check_equal([line.split("\t")[3] for line in ran.lines],
+                    [*results[:30], *["NOT_FOUND"] * len(failing), *results[30:], "SUCCESS"])
+        check(applied() - before <= entries, f"{applied() - before} log entries")
+    check_equal(node.ctl("ls", "-k", "d").lines, [])
+
+
+def test_the_lines_before_a_change_of_verb_outlast_a_later_limit(workspace):
+    node = workspace.node()
+    ran = node.ctl("batch", "-", stdin=b"put a 1\nrm a\nput " + b"k" * 9000 + b" 1\n", code=8)
+    check_equal(ran.lines, ["1\tput\ta\tSUCCESS", "2\trm\ta\tSUCCESS"])
+
+
 def test_a_batch_is_read_as_editors_and_spreadsheets_save_it(workspace):
     node = workspace.node()
     lines = "put -x 'a;b, c'\nput e ä\n\nrm -x\n"

@@ -28,6 +28,14 @@ def names(node: Node, path: str = "s") -> str:
     return "".join(exported(node, path))
 
 
+def test_a_batch_sees_the_types_that_its_removals_leave(workspace: Workspace) -> None:
+    node = workspace.node()
+    apply(node, {"a": True, "b": True})
+    filler = "put s.x 1\nrm s.x\n" * 10
+    run(node, "batch -", stdin=f"{filler}rm s.a\nput s.a NO\n{filler}put s.b NO\n{filler}".encode())
+    check_equal(exported(node), {"a": "NO", "b": False})
+
+
 def test_a_put_is_read_as_the_type_of_its_key(workspace: Workspace) -> None:
     node = workspace.node(console=PORT)
     api = Documents(node)

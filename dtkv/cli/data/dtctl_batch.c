@@ -2,10 +2,14 @@
 //
 // Lines with the same verb that follow each other travel together; the next run is sent when the
 // one before is answered, so the lines take effect in their order.
+//
+// Puts and removals that alternate are tried as one transaction. If that is refused, it has changed
+// nothing, and the lines are sent run by run, so that each succeeds or fails separately.
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,16 +30,19 @@ enum {
     S_LINE_OVERHEAD = 64 * 1024,   // of a line, beside its key and value
     S_RUN_ITEMS_MAX = 1000,        // items sent together
     S_RUN_BYTES_MAX = 1024 * 1024, // bytes sent together
+    S_STREAK_MIN = 8, // So many lines must succeed before another transaction is tried.
 };
 
 typedef struct {
     dtctl_t *dtctl;
-    dtctl_line_t *lines; // the run being collected, all of one verb
+    dtctl_line_t *lines; // being collected: gets, or writes
     uint64_t *numbers;   // their line numbers
     size_t count;
     size_t capacity;
     dt_buffer_t words; // what the lines point into
     bool atomic;
+    size_t due;      // The collected lines before the last change of verb.
+    uint64_t streak; // The lines since the last failure. No transaction has more.
     uint64_t items_max;
     uint64_t bytes_max;
     uint64_t done;     // operations that succeeded
@@ -86,6 +93,7 @@ static void s_print (s_batch_t *self, size_t i, const dt_batch_item_t *item)
     dtctl_output_end (out);
     self->done += success;
     self->failed += !success;
+    self->streak = success ? self->streak + 1 : 0;
     // The item that made an atomic batch fail says more than those it took along.
     bool aborted = item->code == DT_BATCH_ABORTED;
     if (!success && !self->first_failure && !aborted) {
@@ -93,13 +101,23 @@ static void s_print (s_batch_t *self, size_t i, const dt_batch_item_t *item)
     }
 }
 
+static uint32_t s_parents (const s_batch_t *self)
+{
+    return dtctl_args_has (&self->dtctl->args, "parents") ? DT_PARENTS : 0u;
+}
+
+static void s_name_lines (const s_batch_t *self, size_t first, size_t count, char action[static 64])
+{
+    snprintf (action, 64, "batch, lines %" PRIu64 " to %" PRIu64, self->numbers[first],
+              self->numbers[first + count - 1]);
+}
+
 // Send a part of the collected run.
 static int s_call (s_batch_t *self, size_t first, size_t count, dt_result_t **result_p)
 {
     uint32_t parts = 1;
     dtctl_t *dtctl = self->dtctl;
-    uint32_t flags = (self->atomic ? DT_ATOMIC : 0u) |
-                     (dtctl_args_has (&dtctl->args, "parents") ? DT_PARENTS : 0u);
+    uint32_t flags = (self->atomic ? DT_ATOMIC : 0u) | s_parents (self);
     const dtctl_line_t *lines = self->lines + first;
     txn_verb_t verb = lines[0].verb;
     dt_call_options_t options = verb == TXN_GET ? dtctl_call_options (dtctl, flags)
@@ -141,8 +159,7 @@ static int s_send (s_batch_t *self, size_t first, size_t count)
     dt_batch_item_t item;
     char action[64];
     int rc = 0;
-    snprintf (action, sizeof action, "batch, lines %" PRIu64 " to %" PRIu64, self->numbers[first],
-              self->numbers[first + count - 1]);
+    s_name_lines (self, first, count, action);
     int code = s_call (self, first, count, &result);
     if (code == DT_SPANS_GROUPS && !self->atomic && count > 1) {
         // A stale read cannot span groups. Nothing was done, and the lines are independent.
@@ -169,18 +186,18 @@ static int s_send (s_batch_t *self, size_t first, size_t count)
 }
 
 // Read the values of a run of puts as the types of their keys.
-static void s_read_types (s_batch_t *self)
+static void s_read_types (s_batch_t *self, size_t first, size_t count)
 {
     document_lookup_t lookup = {.caller = DTCTL_CALLER (self->dtctl)};
     dt_buffer_t buffer = {0};
-    for (size_t i = 0; i < self->count; i++) {
+    for (size_t i = first; i < first + count; i++) {
         const dt_bytes_t key = s_key (self, &self->lines[i]);
         if (document_is_types (key)) { // The run sets this directory's types itself.
             document_lookup_give (&lookup, document_prefix (key), dt_bytes (NULL, 0));
         }
         document_put_announce (&lookup, key);
     }
-    for (dtctl_line_t *line = self->lines; line < self->lines + self->count; line++) {
+    for (dtctl_line_t *line = self->lines + first; line < self->lines + first + count; line++) {
         const dt_bytes_t given = s_value (self, line);
         const dt_bytes_t value = document_put_value (&lookup, s_key (self, line), given, &buffer);
         if (value.data != given.data) {
@@ -193,15 +210,120 @@ static void s_read_types (s_batch_t *self)
     document_lookup_deinit (&lookup);
 }
 
-// Carry out the collected run and begin a new one. Returns 0 or an exit code after complaining.
-static int s_flush (s_batch_t *self)
+// How many of these writes have nothing to do with types, counted from the first. A removal may
+// change the type that a later put must have.
+static size_t s_count_untyped (const s_batch_t *self, size_t first, size_t count,
+                               document_lookup_t *lookup)
 {
-    if (self->count > 0 && self->lines[0].verb == TXN_PUT) {
-        s_read_types (self);
+    const dtctl_line_t *lines = self->lines + first;
+    for (size_t i = 0; i < count; i++) {
+        if (lines[i].verb == TXN_PUT) {
+            document_put_announce (lookup, s_key (self, &lines[i]));
+        }
     }
-    int rc = self->count ? s_send (self, 0, self->count) : 0;
-    self->count = 0;
-    dt_buffer_clear (&self->words);
+    for (size_t i = 0; i < count; i++) {
+        const dt_bytes_t key = s_key (self, &lines[i]);
+        protocol_traits_t traits = 0;
+        if (document_is_types (key) ||
+            (lines[i].verb == TXN_PUT &&
+             (!document_lookup_get (lookup, document_prefix (key), document_segment (key), &traits) ||
+              traits != 0))) {
+            return i;
+        }
+    }
+    return count;
+}
+
+static int s_call_mixed (const s_batch_t *self, size_t first, size_t count, dt_result_t **result_p)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    for (const dtctl_line_t *line = self->lines + first; line < self->lines + first + count; line++) {
+        if (line->verb == TXN_PUT) {
+            dt_txn_put (txn, s_key (self, line), s_value (self, line), s_parents (self));
+        } else {
+            dt_txn_remove (txn, s_key (self, line), 0);
+        }
+    }
+    const dt_call_options_t options = dtctl_write_options (self->dtctl, 0);
+    const int code = dt_client_transaction (self->dtctl->client, txn, &options, result_p);
+    dt_txn_destroy (&txn);
+    return code;
+}
+
+// Try up to *count writes as one transaction, and set *count to the number that it has carried out.
+// Returns 0 or an exit code after complaining.
+static int s_send_mixed (s_batch_t *self, size_t first, size_t *count)
+{
+    document_lookup_t lookup = {.caller = DTCTL_CALLER (self->dtctl)};
+    const size_t tried = s_count_untyped (self, first, *count, &lookup);
+    dt_result_t *result = NULL;
+    char action[64];
+    s_name_lines (self, first, tried ? tried : 1, action);
+    const int code = tried < S_STREAK_MIN ? DT_BATCH_ABORTED : s_call_mixed (self, first, tried, &result);
+    const int exit_code = dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
+    dt_iterator_t results;
+    dt_result_t each;
+    int rc = 0;
+    *count = 0;
+    if (code == DT_SUCCESS) {
+        const bool has_results = dt_result_txn (result, NULL, &results);
+        for (; has_results && *count < tried && dt_txn_result_next (&results, &each); ++*count) {
+            const dtctl_line_t *line = &self->lines[first + *count];
+            if (line->verb == TXN_PUT) { // Only for the notes: without a type, the value stays.
+                (void) document_put_value (&lookup, s_key (self, line), s_value (self, line), NULL);
+            }
+            s_print (self, first + *count, &(dt_batch_item_t){.code = each.code});
+        }
+        rc = *count == tried ? 0 : dtctl_fail_written (action);
+    } else if (exit_code == DTCTL_EXIT_UNKNOWN || exit_code == DTCTL_EXIT_UNAVAILABLE ||
+               exit_code == DTCTL_EXIT_SIGNAL) {
+        rc = dtctl_fail (action, dt_bytes (NULL, 0), code, result);
+    } else {
+        self->streak = 0;
+    }
+    dt_result_free (&result);
+    document_lookup_deinit (&lookup);
+    return rc;
+}
+
+// Carry out up to *count lines from `first` on, and set *count to their number, which may be 0.
+// Returns 0 or an exit code after complaining.
+static int s_send_next (s_batch_t *self, size_t first, size_t *count)
+{
+    const dtctl_line_t *lines = self->lines + first;
+    const size_t left = *count;
+    size_t run = 1;
+    while (run < left && lines[run].verb == lines[0].verb) {
+        run++;
+    }
+    *count = self->streak < left ? self->streak : left;
+    if (*count > run && *count >= S_STREAK_MIN) {
+        return s_send_mixed (self, first, count);
+    }
+    *count = run;
+    if (lines[0].verb == TXN_PUT) {
+        s_read_types (self, first, run);
+    }
+    return s_send (self, first, run);
+}
+
+// Carry out the collected lines before `end`. Returns 0, or an exit code after complaining and
+// dropping all lines.
+static int s_flush (s_batch_t *self, size_t end)
+{
+    int rc = 0;
+    for (size_t first = 0, count = 0; rc == 0 && first < end; first += count) {
+        count = end - first;
+        rc = first > 0 && dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : s_send_next (self, first, &count);
+    }
+    self->due = 0;
+    self->count = rc ? 0 : self->count - end;
+    if (self->count == 0) {
+        dt_buffer_clear (&self->words);
+    } else {
+        memmove (self->lines, self->lines + end, self->count * sizeof *self->lines);
+        memmove (self->numbers, self->numbers + end, self->count * sizeof *self->numbers);
+    }
     dtctl_output_flush (self->dtctl->out);
     return rc;
 }
@@ -219,9 +341,13 @@ static int s_check (s_batch_t *self, const dtctl_line_t *line, uint64_t number)
 // True if another line still fits into the run.
 static bool s_fits (const s_batch_t *self, txn_verb_t verb, size_t bytes)
 {
-    return self->count == 0 ||
-           (self->lines[0].verb == verb && self->count < self->items_max &&
-            self->words.bytes + bytes + (self->count + 1) * S_ITEM_OVERHEAD <= self->bytes_max);
+    if (self->count == 0) {
+        return true;
+    }
+    const txn_verb_t first = self->lines[0].verb;
+    const bool may_mix = !self->atomic && first != TXN_GET && verb != TXN_GET;
+    return (first == verb || may_mix) && self->count < self->items_max &&
+            self->words.bytes + bytes + (self->count + 1) * S_ITEM_OVERHEAD <= self->bytes_max;
 }
 
 static int s_refuse_atomic (s_batch_t *self, txn_verb_t verb, uint64_t number)
@@ -265,7 +391,7 @@ static int s_take (s_batch_t *self, const char *text, size_t bytes, uint64_t num
                             problem);
     }
     if (line.verb != TXN_NOTHING && !s_fits (self, line.verb, words.bytes)) {
-        rc = self->atomic ? s_refuse_atomic (self, line.verb, number) : s_flush (self);
+        rc = self->atomic ? s_refuse_atomic (self, line.verb, number) : s_flush (self, self->count);
     }
     if (rc == 0 && line.verb == TXN_GET && self->atomic) {
         rc = dtctl_usage (self->dtctl, "line %" PRIu64 ": an atomic batch cannot contain get",
@@ -276,6 +402,9 @@ static int s_take (s_batch_t *self, const char *text, size_t bytes, uint64_t num
         dt_buffer_append (&self->words, words.data, words.bytes);
         line.key_at += at;
         line.value_at += at;
+        if (self->count > 0 && self->lines[self->count - 1].verb != line.verb) {
+            self->due = self->count;
+        }
         rc = s_check (self, &line, number);
         if (self->count == self->capacity) {
             self->capacity = self->capacity ? 2 * self->capacity : 64;
@@ -311,9 +440,18 @@ static int s_run (s_batch_t *self, int fd, const char *name)
             self->separator = lines.separator;
             rc = s_take (self, text, bytes, lines.number);
         }
+        // A change of verb makes the lines before it due, so they must not wait for a slow writer.
+        if (rc == 0 && self->due > 0 && dtctl_lines_is_empty (&lines) &&
+            poll (&(struct pollfd){fd, POLLIN, 0}, 1, 0) == 0) {
+            rc = s_flush (self, self->due);
+        }
+    }
+    if (rc != 0 && rc != DTCTL_EXIT_SIGNAL) {
+        const int earlier = s_flush (self, self->due);
+        rc = earlier ? earlier : rc;
     }
     // What stands before a wrong line is carried out, unless all or nothing was asked for.
-    int sent = rc == 0 || (!self->atomic && rc == DTCTL_EXIT_USAGE) ? s_flush (self) : 0;
+    int sent = rc == 0 || (!self->atomic && rc == DTCTL_EXIT_USAGE) ? s_flush (self, self->count) : 0;
     dtctl_lines_deinit (&lines);
     return rc ? rc : sent;
 }
@@ -323,6 +461,7 @@ static int dtctl_batch (dtctl_t *self)
     const char *name = self->args.arguments[0];
     bool standard = strcmp (name, "-") == 0;
     s_batch_t batch = {.dtctl = self,
+                       .streak = S_RUN_ITEMS_MAX,
                        .atomic = dtctl_args_has (&self->args, "atomic"),
                        .separator = dtctl_args_has (&self->args, "tabs") ? '\t' : 0};
     int rc = dtctl_connect (self);

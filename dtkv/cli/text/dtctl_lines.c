@@ -118,3 +118,8 @@ int dtctl_lines_next (dtctl_lines_t *self, const char **line, size_t *bytes)
     bool is_first = rc == 0 && *line && self->number == 1;
     return is_first && s_takes_separator (self, *line, *bytes) ? s_next (self, line, bytes) : rc;
 }
+
+bool dtctl_lines_is_empty (const dtctl_lines_t *self)
+{
+    return self->start == self->text.bytes;
+}

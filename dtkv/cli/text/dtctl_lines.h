@@ -45,4 +45,7 @@ int dtctl_lines_end (dtctl_lines_t *self);
 // than allowed; `number` tells which.
 int dtctl_lines_next (dtctl_lines_t *self, const char **line, size_t *bytes);
 
+// Whether all that was added has been given.
+bool dtctl_lines_is_empty (const dtctl_lines_t *self);
+
 #endif // DTCTL_LINES_H
