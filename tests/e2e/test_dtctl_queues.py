@@ -418,6 +418,28 @@ def test_mistakes_are_pointed_out(workspace: Workspace) -> None:
     says(node.ctl("queue", "add", "a.t", "more", code=8), "this limit is fixed")
 
 
+def test_jobs_share_a_supervisor_unless_it_is_killed_or_has_a_daemon(workspace: Workspace) -> None:
+    node = node_with_topic(workspace)
+    daemon = "setsid sleep 2 > /dev/null 2>&1 &"
+    worker = start(node, f"echo $PPID ${{DONGTING_JOB_KEY-none}}; if grep -q d; then {daemon} fi")
+
+    def job(number: int, *arguments: str) -> list[bytes]:
+        node.ctl("publish", "a.t", *arguments)
+        words: list[bytes] = worker.stdout.readline().split()
+        until(lambda: counts(node, "acknowledged") == [number], "the job is acknowledged")
+        return words
+
+    first, second = job(1, "v", "-k", "key"), job(2, "v")
+    check_equal([first[1], *second], [b"key", first[0], b"none"])
+    os.kill(int(first[0]), signal.SIGKILL)
+    until(lambda: not runs(int(first[0])), "the supervisor is gone")
+    third, fourth = job(3, "daemon"), job(4, "v")
+    check_equal(len({first[0], third[0], fourth[0]}), 3, "supervisors")
+    check_equal(counts(node, "failures"), [0])
+    worker.kill()
+    until(lambda: not runs(int(fourth[0])), "the idle supervisor ends with dtctl")
+
+
 def test_a_full_disk_quota_names_the_remedy(workspace: Workspace) -> None:
     node = node_with_topic(workspace, 1)
     node.ctl("quota", "set", "a", "--disk", "1")

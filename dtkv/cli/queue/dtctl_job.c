@@ -20,7 +20,6 @@
 #include "dtkv/cli/queue/dtctl_job_errors.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
-#include "dtkv/cli/run/dtctl_supervisor.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/service_retry.h"
 
@@ -36,14 +35,27 @@ enum {
     S_REMIND_MS = 60000,
     S_EXIT_NOT_EXECUTABLE = 126,
     S_EXIT_NO_COMMAND = 127,
+    S_VARIABLES = 8,
+    S_VARIABLE_BYTES = 128 * 1024 + 1, // One more than execve accepts, so it refuses a cut value.
+};
+
+typedef struct {
+    const char *name;
+    bool is_set;
+    char text[S_VARIABLE_BYTES]; // NAME=VALUE.
+} s_variable_t;
+
+struct dtctl_job_shared {
+    int start_error; // The errno that kept the command from running.
+    s_variable_t variables[S_VARIABLES];
 };
 
 typedef struct {
     const dtctl_job_options_t *options;
+    dtctl_job_runner_t *runner;
     const dt_job_t *job;
     int input;
-    int output;       // -1 without --txn.
-    int *start_error; // Shared with the command's process: the errno that kept it from running.
+    int output; // -1 without --txn.
     dtctl_job_errors_t errors;
     dt_txn_t *txn;                 // What the command has printed, with --txn.
     dtctl_statements_t statements; // Those of `txn`.
@@ -98,15 +110,17 @@ int dtctl_job_check_command (const char *command)
     return error == ENOENT ? S_EXIT_NO_COMMAND : S_EXIT_NOT_EXECUTABLE;
 }
 
-static void s_set_bytes (const char *name, dt_bytes_t value)
+static void s_set_bytes (s_variable_t *variable, const char *name, dt_bytes_t value)
 {
-    const bool is_text = value.data && !memchr (value.data, 0, value.bytes);
-    char *text = is_text ? strndup (value.data, value.bytes) : NULL;
-    (void) (text ? setenv (name, text, 1) : unsetenv (name));
-    free (text);
+    variable->name = name;
+    variable->is_set = value.data && !memchr (value.data, 0, value.bytes);
+    if (variable->is_set) {
+        (void) snprintf (variable->text, sizeof variable->text, "%s=%.*s", name, (int) value.bytes,
+                         (const char *) value.data);
+    }
 }
 
-static void s_set_header (const char *variable, const dt_message_t *message, const char *name)
+static dt_bytes_t s_header (const dt_message_t *message, const char *name)
 {
     dt_bytes_t value = {0};
     for (uint32_t i = 0; i < message->header_count; i++) {
@@ -116,39 +130,42 @@ static void s_set_header (const char *variable, const dt_message_t *message, con
             value = header->value;
         }
     }
-    s_set_bytes (variable, value);
+    return value;
 }
 
-static void s_set_number (const char *name, uint64_t number)
+static void s_set_number (s_variable_t *variable, const char *name, uint64_t number)
 {
     char text[24];
     (void) snprintf (text, sizeof text, "%" PRIu64, number);
-    setenv (name, text, 1);
+    s_set_bytes (variable, name, dt_text (text));
+}
+
+static void s_set_variables (s_variable_t variables[static S_VARIABLES], const dt_job_t *job)
+{
+    const dt_message_t *message = &job->message;
+    s_set_bytes (&variables[0], "DONGTING_JOB_TOPIC", job->topic);
+    s_set_bytes (&variables[1], "DONGTING_JOB_CONSUMER", dt_worker_queue (job->worker).consumer);
+    s_set_bytes (&variables[2], "DONGTING_JOB_KEY", message->key);
+    s_set_number (&variables[3], "DONGTING_JOB_OFFSET", message->offset);
+    s_set_bytes (&variables[4], "DONGTING_JOB_OCCURRENCE", s_header (message, "occurrence"));
+    s_set_bytes (&variables[5], "DONGTING_JOB_MISSED_SINCE", s_header (message, "missed-since"));
+    s_set_number (&variables[6], "DONGTING_JOB_TIME_MS", message->time_ms);
+    s_set_number (&variables[7], "DONGTING_JOB_ATTEMPT", job->attempt);
 }
 
 static int s_become_command (void *user)
 {
-    const s_job_t *self = user;
-    const dtctl_args_t *args = &self->options->dtctl->args;
+    const dtctl_job_runner_t *runner = user;
+    const dtctl_args_t *args = &runner->options->dtctl->args;
     const char *words[DTCTL_ARGUMENTS_MAX] = {NULL};
     memcpy (words, args->arguments + 1, (args->arguments_count - 1) * sizeof *words);
-    s_set_bytes ("DONGTING_JOB_TOPIC", self->job->topic);
-    s_set_bytes ("DONGTING_JOB_CONSUMER", dt_worker_queue (self->job->worker).consumer);
-    s_set_bytes ("DONGTING_JOB_KEY", self->job->message.key);
-    s_set_number ("DONGTING_JOB_OFFSET", self->job->message.offset);
-    s_set_header ("DONGTING_JOB_OCCURRENCE", &self->job->message, "occurrence");
-    s_set_header ("DONGTING_JOB_MISSED_SINCE", &self->job->message, "missed-since");
-    s_set_number ("DONGTING_JOB_TIME_MS", self->job->message.time_ms);
-    s_set_number ("DONGTING_JOB_ATTEMPT", self->job->attempt);
-    const bool is_json = dtctl_output_format (self->options->dtctl->out) == DTCTL_FORMAT_JSON;
-    const int output = self->output < 0 && is_json ? STDERR_FILENO : self->output;
-    if (dup2 (self->input, STDIN_FILENO) >= 0 &&
-        (output < 0 || dup2 (output, STDOUT_FILENO) >= 0) &&
-        dtctl_job_errors_attach (&self->errors)) {
-        *self->start_error = 0;
-        execvp (args->arguments[1], (char *const *) words);
+    for (size_t i = 0; i < S_VARIABLES; i++) {
+        s_variable_t *variable = &runner->shared->variables[i];
+        (void) (variable->is_set ? putenv (variable->text) : unsetenv (variable->name));
     }
-    *self->start_error = errno;
+    runner->shared->start_error = 0;
+    execvp (args->arguments[1], (char *const *) words);
+    runner->shared->start_error = errno;
     return S_EXIT_NOT_EXECUTABLE;
 }
 
@@ -269,10 +286,10 @@ static void s_wait (s_job_t *self, dtctl_supervisor_t *supervisor)
         // A command that was asked to stop may exit with 0 although its work is not done.
         s_decide (self, why == s_late || why == s_aborted ? DT_SETTLE_RELEASE : DT_SETTLE_FAIL,
                   "%s", why);
-        *self->start_error = 0;
+        self->runner->shared->start_error = 0;
     } else if (s_is_shut_down (self, &end, was_stopping)) {
         s_decide (self, DT_SETTLE_RELEASE, "the signal that stops dtctl has ended the command too");
-        *self->start_error = 0;
+        self->runner->shared->start_error = 0;
     } else if (WIFSIGNALED (end.status)) {
         s_decide (self, DT_SETTLE_FAIL, "killed by signal %d", WTERMSIG (end.status));
     } else if (WEXITSTATUS (end.status) != 0) {
@@ -284,28 +301,43 @@ static void s_wait (s_job_t *self, dtctl_supervisor_t *supervisor)
 // Returns 0, or the errno that kept the command from starting.
 static int s_run (s_job_t *self)
 {
-    self->start_error =
-        mmap (NULL, sizeof (int), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (self->start_error == MAP_FAILED) {
-        return errno;
+    dtctl_job_runner_t *runner = self->runner;
+    if (!runner->shared) {
+        void *shared = mmap (NULL, sizeof *runner->shared, PROT_READ | PROT_WRITE,
+                             MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        if (shared == MAP_FAILED) {
+            return errno;
+        }
+        runner->shared = shared;
     }
-    *self->start_error = EAGAIN; // It stays if the supervisor cannot fork.
-    const dtctl_supervisor_options_t options = {
-        .command = s_become_command, .say = s_say, .user = self, .grace_ns = S_GRACE_NS};
-    dtctl_supervisor_t supervisor;
+    runner->shared->start_error = EAGAIN; // It stays if the supervisor cannot fork.
+    s_set_variables (runner->shared->variables, self->job);
     int error = s_open_files (self);
     error = error ? error : dtctl_job_errors_open (&self->errors);
-    error = error ? error : dtctl_supervisor_start (&supervisor, &options);
+    const bool is_json = dtctl_output_format (self->options->dtctl->out) == DTCTL_FORMAT_JSON;
+    dtctl_supervisor_files_t files = {
+        .input = self->input, .output = self->output < 0 && is_json ? STDERR_FILENO : self->output};
+    dtctl_job_errors_attach (&self->errors, &files);
+    const dtctl_supervisor_options_t options = {
+        .command = s_become_command, .say = s_say, .user = runner, .grace_ns = S_GRACE_NS};
+    error = error ? error : dtctl_supervisor_start_job (&runner->supervisor, &options, &files);
     if (self->input >= 0) {
         close (self->input);
     }
     if (error == 0) {
-        s_wait (self, &supervisor);
-        error = *self->start_error;
+        s_wait (self, &runner->supervisor);
+        error = runner->shared->start_error;
     }
     dtctl_job_errors_close (&self->errors);
-    munmap (self->start_error, sizeof (int));
     return error;
+}
+
+void dtctl_job_runner_deinit (dtctl_job_runner_t *self)
+{
+    dtctl_supervisor_dismiss (&self->supervisor);
+    if (self->shared) {
+        munmap (self->shared, sizeof *self->shared);
+    }
 }
 
 // Settling ---------------------------------------------------------------------------------------
@@ -469,9 +501,11 @@ static void s_name (s_job_t *self)
                      (int) digits, (const char *) topic.data + topic.bytes - digits);
 }
 
-dtctl_job_end_t dtctl_job_run (const dtctl_job_options_t *options, const dt_job_t *job)
+dtctl_job_end_t dtctl_job_run (dtctl_job_runner_t *runner, const dt_job_t *job)
 {
+    const dtctl_job_options_t *options = runner->options;
     s_job_t self = {.options = options,
+                    .runner = runner,
                     .job = job,
                     .input = -1,
                     .output = -1,

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/run/dtctl_supervisor.h"
 #include "dtkv/client/dt_client_work.h"
 
 // The same for all jobs, and shared by the threads that run them.
@@ -40,10 +41,19 @@ typedef struct {
     char name[160];     // Such as "job 17", or "job 17 of partition 3".
 } dtctl_job_end_t;
 
+// What a thread keeps from one job to the next.
+typedef struct {
+    const dtctl_job_options_t *options;
+    dtctl_supervisor_t supervisor;   // Its fd is -1 at first.
+    struct dtctl_job_shared *shared; // With the commands' processes. NULL before the first job.
+} dtctl_job_runner_t;
+
+void dtctl_job_runner_deinit (dtctl_job_runner_t *self);
+
 // Look for the command as execvp will. Returns 0, or an exit code after complaining.
 int dtctl_job_check_command (const char *command);
 
 // Returns when the command and its background processes have ended.
-dtctl_job_end_t dtctl_job_run (const dtctl_job_options_t *options, const dt_job_t *job);
+dtctl_job_end_t dtctl_job_run (dtctl_job_runner_t *runner, const dt_job_t *job);
 
 #endif // DTCTL_JOB_H

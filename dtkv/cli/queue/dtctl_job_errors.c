@@ -30,11 +30,10 @@ int dtctl_job_errors_open (dtctl_job_errors_t *self)
     return pipe2 (self->ends, O_CLOEXEC) == 0 ? 0 : errno;
 }
 
-// The command inherits the reading end too. If dtctl is killed, SIGPIPE then does not cut its grace period short.
-bool dtctl_job_errors_attach (const dtctl_job_errors_t *self)
+void dtctl_job_errors_attach (const dtctl_job_errors_t *self, dtctl_supervisor_files_t *files)
 {
-    return fcntl (self->ends[S_READ], F_SETFD, 0) == 0 &&
-           dup2 (self->ends[S_WRITE], STDERR_FILENO) >= 0;
+    files->errors = self->ends[S_WRITE];
+    files->extra = self->ends[S_READ];
 }
 
 // Move one piece, which a pipe that is ready takes without blocking. Returns what read has returned.

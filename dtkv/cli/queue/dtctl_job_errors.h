@@ -5,6 +5,7 @@
 
 #include <poll.h>
 
+#include "dtkv/cli/run/dtctl_supervisor.h"
 #include "dtkv/client/dt_client_work.h"
 
 typedef struct {
@@ -18,8 +19,9 @@ typedef struct {
 // Returns 0 or an errno.
 int dtctl_job_errors_open (dtctl_job_errors_t *self);
 
-// In the command's process: make the pipe its error output. False on failure, with errno set.
-bool dtctl_job_errors_attach (const dtctl_job_errors_t *self);
+// Make the pipe the command's error output. It inherits the reading end too. If dtctl is killed, SIGPIPE then
+// does not cut its grace period short.
+void dtctl_job_errors_attach (const dtctl_job_errors_t *self, dtctl_supervisor_files_t *files);
 
 // Pass on some output without blocking. Returns what to wait for before the next call.
 struct pollfd dtctl_job_errors_pass (dtctl_job_errors_t *self);

@@ -5,8 +5,8 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/wait.h>
+#include <time.h>
 
-#include "base/dt_pause_posix.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_job.h"
 #include "dtkv/cli/queue/dtctl_message.h"
@@ -41,6 +41,7 @@ typedef struct {
     dt_worker_t *workers[S_THREADS_MAX];
     _Atomic (uint64_t) started_threads;
     _Atomic (uint64_t) ended_threads;
+    sem_t ends;                 // Each thread that ends wakes the main thread.
     _Atomic (uint64_t) claimed; // A thread claims a part of `count` before it asks for a job.
 
     pthread_mutex_t lock; // It guards the output and the fields below.
@@ -150,12 +151,12 @@ static void *s_thread (void *user)
     if (self->count == UINT64_MAX) { // Otherwise this job may be the last.
         dt_worker_take_ahead (worker);
     }
+    dtctl_job_runner_t runner = {.options = &self->options, .supervisor.fd = -1};
     bool goes_on = s_take_slot (self);
     while (goes_on && atomic_fetch_add (&self->claimed, 1) < self->count) {
         const dt_job_t *job;
         const int code = dt_worker_next (worker, &job);
-        const dtctl_job_end_t end =
-            code ? (dtctl_job_end_t){0} : dtctl_job_run (&self->options, job);
+        const dtctl_job_end_t end = code ? (dtctl_job_end_t){0} : dtctl_job_run (&runner, job);
         pthread_mutex_lock (&self->lock);
         if (code == DT_SUCCESS) {
             s_report (self, job, &end);
@@ -172,6 +173,8 @@ static void *s_thread (void *user)
     s_give_back (self, worker);
     atomic_fetch_add (&self->ended_threads, 1);
     sem_post (self->options.slots);
+    sem_post (&self->ends);
+    dtctl_job_runner_deinit (&runner);
     return NULL;
 }
 
@@ -180,7 +183,11 @@ static bool s_wait (s_work_t *self, size_t threads)
 {
     uint64_t signalled_ms = 0;
     while (atomic_load (&self->ended_threads) < threads) {
-        dt_pause_ms (S_POLL_MS);
+        struct timespec due;
+        clock_gettime (CLOCK_MONOTONIC, &due);
+        due.tv_nsec += S_POLL_MS * 1000000L;
+        due = (struct timespec){due.tv_sec + due.tv_nsec / 1000000000, due.tv_nsec % 1000000000};
+        (void) sem_clockwait (&self->ends, CLOCK_MONOTONIC, &due);
         while (waitpid (-1, NULL, WNOHANG) > 0) {
             // The first process of a container inherits the daemons that commands leave behind.
         }
@@ -214,6 +221,7 @@ static int s_run_threads (s_work_t *self)
     }
     sem_t slots;
     sem_init (&slots, 0, (unsigned) self->parallel);
+    sem_init (&self->ends, 0, 0);
     self->options.slots = &slots;
     pthread_t threads[S_THREADS_MAX];
     size_t count = 0;
@@ -233,6 +241,7 @@ static int s_run_threads (s_work_t *self)
     }
     self->options.slots = NULL;
     sem_destroy (&slots);
+    sem_destroy (&self->ends);
     sigaction (SIGINT, &interrupt, NULL);
     sigaction (SIGTERM, &terminate, NULL);
     return self->exit_code         ? self->exit_code

@@ -32,6 +32,12 @@ typedef struct {
     int64_t lease_end_ns;
 } s_message_t;
 
+// The descriptors that come with a job. The last one is optional.
+typedef union {
+    struct cmsghdr header;
+    char space[CMSG_SPACE (sizeof (dtctl_supervisor_files_t))];
+} s_control_t;
+
 // What the supervisor knows.
 typedef struct {
     const dtctl_supervisor_options_t *options;
@@ -339,9 +345,11 @@ static void s_listen (s_supervisor_t *self)
     }
 }
 
-static void s_supervise (s_supervisor_t *self)
+// Returns whether the supervisor stays for another job.
+static bool s_supervise (s_supervisor_t *self)
 {
-    while (s_reap (self)) {
+    bool has_children;
+    while ((has_children = s_reap (self))) {
         (self->options->grace_ns ? s_check_job : s_check_lease) (self);
         self->has_rest |= self->stopping;
         if (self->killing) {
@@ -354,10 +362,13 @@ static void s_supervise (s_supervisor_t *self)
     }
     sigset_t pending;
     sigpending (&pending);
-    dtctl_supervisor_end_t end = {self->status, self->lost,
-                                  sigismember (&pending, SIGTERM) ||
-                                      sigismember (&pending, SIGINT)};
+    const bool was_signalled = sigismember (&pending, SIGTERM) || sigismember (&pending, SIGINT);
+    const dtctl_supervisor_end_t end = {self->status, self->lost, was_signalled,
+                                        self->options->grace_ns && self->fd >= 0 && !has_children &&
+                                            !was_signalled};
     send (self->fd, &end, sizeof end, MSG_NOSIGNAL);
+    dtctl_family_deinit (&self->told);
+    return end.stays;
 }
 
 // Take signals as a new program does. One that came before the command runs is not lost in a
@@ -374,6 +385,81 @@ static void s_forget_handlers (void)
     }
 }
 
+// In the command's process. `files` is NULL unless the command is a job.
+static int s_become_command (const dtctl_supervisor_options_t *options, pid_t supervisor,
+                             const dtctl_supervisor_files_t *files, const sigset_t *before)
+{
+    prctl (PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid () != supervisor) {
+        return 0; // it was killed before that
+    }
+    if (files) {
+        setpgid (0, 0); // Its `kill -9 0` must not reach the supervisor.
+        if (dup2 (files->input, STDIN_FILENO) < 0 || dup2 (files->errors, STDERR_FILENO) < 0 ||
+            (files->output >= 0 && dup2 (files->output, STDOUT_FILENO) < 0) ||
+            fcntl (files->extra, F_SETFD, 0) != 0) {
+            return 126;
+        }
+    }
+    s_forget_handlers ();
+    if (dtctl_process_is_nohup (getenv ("_"))) {
+        unsetenv ("_"); // that nohup started dtctl, not a process of the command
+    }
+    sigprocmask (SIG_SETMASK, before, NULL);
+    return options->command (options->user);
+}
+
+static void s_start_command (s_supervisor_t *self, const dtctl_supervisor_files_t *files,
+                             const sigset_t *before)
+{
+    const pid_t supervisor = getpid ();
+    // Not vfork: the supervisor could not stop a command that hangs in execve.
+    self->command = fork ();
+    if (self->command == 0) {
+        _exit (s_become_command (self->options, supervisor, files, before));
+    }
+    if (self->command < 0) {
+        self->options->say ("cannot start a process");
+        self->status = 126 << 8;
+    }
+}
+
+// Wait for a job, and drop the messages that came too late for the last one. False: there is no more.
+static bool s_await_job (int fd, dtctl_supervisor_files_t *files)
+{
+    for (;;) {
+        s_control_t control;
+        struct msghdr message = {.msg_iov = &(struct iovec){&(s_message_t){}, sizeof (s_message_t)},
+                                 .msg_iovlen = 1,
+                                 .msg_control = &control,
+                                 .msg_controllen = sizeof control};
+        if (recvmsg (fd, &message, MSG_CMSG_CLOEXEC) <= 0 || message.msg_flags & MSG_CTRUNC) {
+            return false;
+        }
+        if (message.msg_controllen > 0) {
+            files->output = -1;
+            memcpy (files, CMSG_DATA (&control.header), control.header.cmsg_len - CMSG_LEN (0));
+            return true;
+        }
+    }
+}
+
+static void s_run_jobs (const s_supervisor_t *idle, const sigset_t *before)
+{
+    dtctl_supervisor_files_t files;
+    for (bool stays = true; stays && s_await_job (idle->fd, &files);) {
+        s_supervisor_t job = *idle;
+        s_start_command (&job, &files, before);
+        close (files.input);
+        close (files.errors);
+        close (files.extra);
+        if (files.output >= 0) {
+            close (files.output);
+        }
+        stays = s_supervise (&job);
+    }
+}
+
 // Start the command. All signals are blocked here, and only here: who stops or ends the group by
 // them means the command, and this process has to outlive it.
 static void s_be_supervisor (const dtctl_supervisor_options_t *options, int fd,
@@ -385,35 +471,18 @@ static void s_be_supervisor (const dtctl_supervisor_options_t *options, int fd,
     signal (SIGCHLD, SIG_DFL); // or their ends are not kept for us
     s_supervisor_t self = {.options = options, .fd = fd, .session = getsid (0)};
     self.has_lease = self.has_rest = options->lease_ns > 0;
-    if (options->grace_ns) {
-        self.session = setsid ();
-        self.has_rest = true;
-    }
     self.lease_end_ns = s_now_ns () + options->left_ns;
     self.under_nohup = dtctl_process_ignores_hangup (getpid ());
     self.signals = signalfd (-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
     prctl (PR_SET_CHILD_SUBREAPER, 1);
-    pid_t supervisor = getpid ();
-    self.command = fork ();
-    if (self.command == 0) {
-        prctl (PR_SET_PDEATHSIG, SIGKILL);
-        if (getppid () != supervisor) {
-            _exit (0); // it was killed before that
-        }
-        if (options->grace_ns) {
-            setpgid (0, 0); // Its `kill -9 0` must not reach the supervisor.
-        }
-        s_forget_handlers ();
-        if (dtctl_process_is_nohup (getenv ("_"))) {
-            unsetenv ("_"); // that nohup started dtctl, not a process of the command
-        }
-        sigprocmask (SIG_SETMASK, before, NULL);
-        _exit (options->command (options->user));
+    if (options->grace_ns) {
+        self.session = setsid ();
+        self.has_rest = true;
+        s_close_others ((int[2]){fd, self.signals});
+        s_run_jobs (&self, before);
+        return;
     }
-    if (self.command < 0) {
-        options->say ("cannot start a process");
-        self.status = 126 << 8;
-    }
+    s_start_command (&self, NULL, before);
     setsid (); // who kills dtctl's group, as `timeout -s KILL` does, must not get this one
     s_close_others ((int[2]){fd, self.signals});
     s_supervise (&self);
@@ -450,6 +519,44 @@ int dtctl_supervisor_start (dtctl_supervisor_t *self, const dtctl_supervisor_opt
     return 0;
 }
 
+static int s_send_job (const dtctl_supervisor_t *self, const dtctl_supervisor_files_t *files)
+{
+    const size_t bytes = sizeof *files - (files->output < 0 ? sizeof files->output : 0);
+    s_control_t control = {};
+    control.header = (struct cmsghdr){
+        .cmsg_len = CMSG_LEN (bytes), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+    memcpy (CMSG_DATA (&control.header), files, bytes);
+    const struct msghdr message = {.msg_iov = &(struct iovec){"", 1},
+                                   .msg_iovlen = 1,
+                                   .msg_control = &control,
+                                   .msg_controllen = CMSG_SPACE (bytes)};
+    return sendmsg (self->fd, &message, MSG_NOSIGNAL) < 0 ? errno : 0;
+}
+
+int dtctl_supervisor_start_job (dtctl_supervisor_t *self, const dtctl_supervisor_options_t *options,
+                                const dtctl_supervisor_files_t *files)
+{
+    if (self->fd >= 0 && s_send_job (self, files) == 0) {
+        return 0;
+    }
+    dtctl_supervisor_dismiss (self); // It may have been killed while it waited.
+    const int error = dtctl_supervisor_start (self, options);
+    return error ? error : s_send_job (self, files);
+}
+
+void dtctl_supervisor_dismiss (dtctl_supervisor_t *self)
+{
+    if (self->fd < 0) {
+        return;
+    }
+    // If it was killed long ago, its number may belong to another supervisor by now.
+    const bool is_alive = poll (&(struct pollfd){self->fd, POLLIN, 0}, 1, 0) == 0;
+    shutdown (self->fd, SHUT_RDWR);
+    waitpid (self->pid, NULL, is_alive ? 0 : WNOHANG);
+    close (self->fd);
+    self->fd = -1;
+}
+
 static void s_send (dtctl_supervisor_t *self, const s_message_t *message)
 {
     // A supervisor that takes nothing stands still, and looks at the clock when it goes on.
@@ -484,6 +591,9 @@ bool dtctl_supervisor_ended (dtctl_supervisor_t *self, dtctl_supervisor_end_t *e
     }
     if (bytes < 0 && (errno == EAGAIN || errno == EINTR)) {
         return false;
+    }
+    if (bytes == sizeof *end && end->stays) {
+        return true;
     }
     waitpid (self->pid, NULL, 0);
     if (bytes != sizeof *end) {

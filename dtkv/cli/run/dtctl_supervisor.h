@@ -26,6 +26,8 @@
 // A job is a command with a grace period instead of a lease. Several can run at once. It runs in its
 // supervisor's session, out of reach of the terminal's signals, and its background processes are
 // waited for. When it is stopped or dtctl is gone, all get SIGTERM, and SIGKILL after the grace period.
+// Forking dtctl, with its many threads, takes longer than a short job, so a supervisor stays for the next job if nothing is
+// left of the last one.
 
 #ifndef DTCTL_SUPERVISOR_H
 #define DTCTL_SUPERVISOR_H
@@ -47,7 +49,7 @@ typedef struct {
 
 typedef struct {
     pid_t pid;
-    int fd; // readable when all have ended; -1: that was so
+    int fd; // readable when all have ended; -1: there is no supervisor
     int64_t lease_end_ns;
     bool is_job;
 } dtctl_supervisor_t;
@@ -57,6 +59,7 @@ typedef struct {
     int status; // of the command, as waitpid has it
     bool lost;  // it was asked to end, or killed, because of the lease or DTCTL_SUPERVISOR_STOP
     bool was_signalled; // SIGTERM or SIGINT was sent to the supervisor too.
+    bool stays;         // The supervisor waits for another job.
 } dtctl_supervisor_end_t;
 
 typedef enum {
@@ -71,6 +74,23 @@ typedef enum {
 // Start the command under a supervisor. 0, or an errno value: no process could be started.
 int dtctl_supervisor_start (dtctl_supervisor_t *self, const dtctl_supervisor_options_t *options);
 
+// The descriptors that a job's command gets.
+typedef struct {
+    int input;
+    int errors;
+    int extra;  // It stays open in the command, under any number.
+    int output; // -1: that of dtctl.
+} dtctl_supervisor_files_t;
+
+// Start a job under the supervisor that has stayed, or under a new one; self->fd is -1 at first. The
+// options must be the same each time. `command` sees dtctl's memory as it was when the supervisor
+// started, except for shared mappings. Returns 0 or an errno.
+int dtctl_supervisor_start_job (dtctl_supervisor_t *self, const dtctl_supervisor_options_t *options,
+                                const dtctl_supervisor_files_t *files);
+
+// End the supervisor that has stayed, if there is one.
+void dtctl_supervisor_dismiss (dtctl_supervisor_t *self);
+
 // Say how much of the lease is left, whenever it may have changed.
 void dtctl_supervisor_lease (dtctl_supervisor_t *self, int64_t left_ns);
 
@@ -81,7 +101,7 @@ void dtctl_supervisor_signal (dtctl_supervisor_t *self, int number);
 // Say something else.
 void dtctl_supervisor_tell (dtctl_supervisor_t *self, dtctl_supervisor_word_t word);
 
-// Have all ended? Does not wait. True only once; nothing of the supervisor is left then.
+// Have all ended? Does not wait. True only once; nothing of the supervisor is left then, unless it stays.
 bool dtctl_supervisor_ended (dtctl_supervisor_t *self, dtctl_supervisor_end_t *end);
 
 #endif // DTCTL_SUPERVISOR_H
