@@ -199,7 +199,7 @@ static void s_poll (dtctl_feed_t *self, int fd)
 {
     struct pollfd polled[] = {{self->wakeup, POLLIN, 0}, {fd, POLLIN, 0}};
     eventfd_t count;
-    poll (polled, 2, S_LOOK_MS);
+    poll (polled, 2, dtctl_pace_wait_ms (&self->pace, dtctl_now_ms (), S_LOOK_MS));
     eventfd_read (self->wakeup, &count);
 }
 

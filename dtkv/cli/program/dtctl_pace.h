@@ -20,4 +20,18 @@ int dtctl_pace_init (dtctl_pace_t *self, dtctl_t *ctl, bool follows);
 // Say whether there is a new change. True: act now on all changes so far.
 bool dtctl_pace_is_due (dtctl_pace_t *self, bool changed, uint64_t now_ms);
 
+// How long the caller may sleep before it asks again; at most `most_ms`.
+static inline int dtctl_pace_wait_ms (const dtctl_pace_t *self, uint64_t now_ms, int most_ms)
+{
+    const uint64_t settled_ms = self->last_ms + self->settle_ms;
+    const uint64_t latest_ms = self->first_ms + self->settle_max_ms;
+    const uint64_t next_ms = self->due_ms             ? self->due_ms
+                             : settled_ms < latest_ms ? settled_ms
+                                                      : latest_ms;
+    if (!self->is_waiting || next_ms >= now_ms + (uint64_t) most_ms) {
+        return most_ms;
+    }
+    return next_ms > now_ms ? (int) (next_ms - now_ms) : 0;
+}
+
 #endif // DTCTL_PACE_H
