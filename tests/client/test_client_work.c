@@ -265,6 +265,48 @@ START_TEST (a_take_that_is_answered_after_the_stop_is_ended)
 }
 END_TEST
 
+static void *s_release_after_the_end (void *user)
+{
+    (void) fake_server_wait (fake, DT_OPERATION_TAKE_END, 1);
+    fake_server_release (fake);
+    return user;
+}
+
+// The held page has jobs, as if they had been published just before the take ended.
+START_TEST (a_drain_ends_its_waiting_take_when_others_have_finished)
+{
+    static const char waiting[] = "\x97\x01\x07\x00\xce\x01\x01\x01\x01\x00\x00\x01";
+    static const char drained[] = "\x97\x01\x00\x00\x64\x00\x00\x00";
+    static const char topic[] = "\x9a\x01\x00\x05\x00\x00\x95\x00\x00\x00\x00\x00"
+                                "\x91\x94\xc4\x01q\x05\x00"
+                                "\x9d\x01\x05\x00\x00\x00\x00\x05\x00\x00\x01\x00\x00"
+                                "\x97\x64\x01\x00\x00\x01\x00\x00\x00\x00\xc0";
+    fake_server_rule (fake, (fake_rule_t){.operation = DT_OPERATION_TOPIC_GET,
+                                          .times = 1,
+                                          .body = topic,
+                                          .body_bytes = sizeof topic - 1});
+    fake_server_rule (fake, (fake_rule_t){.operation = DT_OPERATION_TAKE,
+                                          .times = 1,
+                                          .body = waiting,
+                                          .body_bytes = sizeof waiting - 1});
+    fake_server_rule (fake, (fake_rule_t){.operation = DT_OPERATION_TAKE,
+                                          .times = 1,
+                                          .body = drained,
+                                          .body_bytes = sizeof drained - 1});
+    // Use up the fixture's answer.
+    ck_assert_int_eq (
+        dt_client_take_read (client, &queue, &(dt_take_read_t){.token = 7}, NULL, NULL), 0);
+    s_answer (DT_OPERATION_TAKE_READ, 0, "\x95\x07\x01\x02\x01\x91\x92\x01\x91\xc0", true);
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+    worker = dt_worker_open (client, &queue, &(dt_worker_options_t){.drain = true}, NULL);
+    pthread_t thread;
+    ck_assert_int_eq (pthread_create (&thread, NULL, s_release_after_the_end, NULL), 0);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), DT_NO_MESSAGE);
+    pthread_join (thread, NULL);
+    ck_assert_uint_eq (fake_server_count (fake, DT_OPERATION_TAKE_END), 1);
+}
+END_TEST
+
 START_TEST (a_message_that_came_with_its_take_is_not_read_and_a_refused_take_fails_no_ack)
 {
     s_answer (DT_OPERATION_TAKE, 0,
@@ -473,6 +515,7 @@ int main (void)
     TCase *faked = tcase_create ("fake");
     tcase_add_checked_fixture (faked, s_setup_fake, s_teardown_fake);
     tcase_add_test (faked, a_take_that_is_answered_after_the_stop_is_ended);
+    tcase_add_test (faked, a_drain_ends_its_waiting_take_when_others_have_finished);
     tcase_add_loop_test (faked, a_next_job_that_cannot_be_given_back_is_reported, 0, 2);
     tcase_add_loop_test (
         faked, a_graceful_stop_releases_jobs_through_an_outage_until_the_final_stop, 0, 2);

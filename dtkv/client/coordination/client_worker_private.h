@@ -35,7 +35,7 @@ typedef struct {
     size_t count;
     int64_t reading_ms; // Since when its next page is due; 0: it has not been asked for.
     int64_t extend_ms;  // When to extend the lease, if that page has not come by then.
-    bool is_given_back; // The page has taken too long.
+    bool is_given_back; // The page has taken too long, or the queue is drained.
 } client_worker_take_t;
 
 // What the application has been told about one partition.

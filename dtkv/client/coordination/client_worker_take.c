@@ -9,6 +9,8 @@
 #include "dtkv/client/request/client_word.h"
 #include "dtkv/client/wire/client_work_body.h"
 
+enum { DRAIN_LOOKS = 16 }; // At the queue, during one waiting take.
+
 // Make a reply the worker's take, and consume it if it has a page. `hold` says when it was asked for.
 static bool s_adopt (dt_worker_t *self, dt_result_t **reply_p, client_hold_t hold,
                      dt_taken_t *taken)
@@ -211,6 +213,27 @@ static void s_mind_arrival (dt_worker_t *self)
     }
 }
 
+// Nothing wakes a waiting take when other workers finish the last jobs, and each new take is a write.
+// So read the queue, and end the wait if it is drained. Returns whether to look again.
+static bool s_mind_drain (dt_worker_t *self)
+{
+    dt_call_options_t options = self->options;
+    options.timeout_ms = CLIENT_WORKER_RETRY_MS;
+    dt_result_t *result = NULL;
+    dt_consumer_t consumer;
+    dt_topic_t topic;
+    const bool is_read = dt_client_queue_get (self->client, &self->queue, &options, &consumer,
+                                              &result) == DT_SUCCESS &&
+                         dt_result_topic (result, &topic);
+    if (is_read && consumer.position >= topic.end) {
+        self->take.is_given_back = true; // A job that has come since is released.
+        (void) dt_client_take_end (self->client, &self->queue, self->take.hold.token,
+                                   &self->options, NULL);
+    }
+    dt_result_free (&result);
+    return is_read && !self->take.is_given_back;
+}
+
 // A page cannot be called back, so it is waited for even if its jobs have been given back.
 static int s_ask_for_page (dt_worker_t *self)
 {
@@ -226,11 +249,14 @@ static int s_ask_for_page (dt_worker_t *self)
     client_direct_t direct = {.callback = client_waiter_done, .user = &reading};
     int code = dt_client_take_read_async (self->client, &self->queue, &read, &self->options,
                                           client_direct_done, &direct);
-    while (code == 0 && !client_word_wait_once (&reading.done, &step)) {
+    const struct timespec look = {.tv_nsec = read.wait_ms * 1000000L / DRAIN_LOOKS};
+    bool looks = self->how.drain && take->is_waiting && !self->search;
+    while (code == 0 && !client_word_wait_once (&reading.done, looks ? &look : &step)) {
+        looks = looks && s_mind_drain (self);
         s_mind_arrival (self);
     }
     code = client_waiter_wait (&reading, code);
-    if (take->is_given_back) {
+    if (take->is_given_back && client_now_ms () - take->reading_ms >= take->hold.lease_ms) {
         // It rests for as long again, which leaves the link to the client's other workers.
         self->rest_ms = 2 * client_now_ms () - take->reading_ms;
     } else if (code == DT_SUCCESS) {
