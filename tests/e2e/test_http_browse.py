@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import random
+import re
 import time
 from typing import Any
 from urllib.parse import quote
@@ -10,6 +12,7 @@ import lib
 from lib import check, check_equal
 from helpers.access import Guarded
 from helpers.http_api import PORT, Api
+from helpers.monitoring import metrics
 
 
 def read_all(api: Api, request: str) -> list[Any]:
@@ -19,6 +22,41 @@ def read_all(api: Api, request: str) -> list[Any]:
         page = api(200, f"GET {request}&after={page['next']}")
         items += page["items"]
     return items
+
+
+def numeric_key(name: str) -> Any:
+    parts = re.findall("[0-9]+|.", name)
+    return [("0", int(part)) if part.isdigit() else (part, 0) for part in parts], len(name), name
+
+
+def test_numeric_pages_that_jump_miss_no_name(workspace: lib.Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api, chance = Api(node), random.Random(lib.seed())
+    names = {"".join(chance.choices("00159-/az", k=chance.randint(1, 7))) for _ in range(4000)}
+    names |= {f"{'x' * 150}{number}" for number in range(200)}
+    node.ctl("batch", "-p", "-", stdin="".join(f"put d.{name} v\n" for name in names).encode())
+    expected = sorted(names, key=numeric_key)
+    for limit in 23, 400:
+        items = read_all(api, f"keys/d/?numeric&names&limit={limit}")
+        check_equal([item["name"] for item in items], expected, f"limit {limit}")
+    for after in "5/1", "9" * 300:  # These need not be names.
+        page = api(200, f"GET keys/d/?numeric&names&limit=1&after={after}")
+        key = numeric_key(after.replace("/", "."))
+        check_equal(page["items"][0]["name"], next(n for n in expected if numeric_key(n) > key))
+
+
+def test_a_later_numeric_page_does_not_read_the_whole_directory(workspace: lib.Workspace) -> None:
+    node = workspace.node(console=PORT, metrics=PORT)
+    api = Api(node)
+    node.ctl("batch", "-p", "-", stdin=b"".join(b"put d.k%06d v\n" % i for i in range(120000)))
+
+    def requests(query: str) -> int:
+        before = metrics(node)["requests_total"]
+        api(200, f"GET keys/d/?numeric&names&limit=10{query}")
+        return int(metrics(node)["requests_total"] - before)
+
+    first, later = requests(""), requests("&after=k060000")
+    check(later < first / 2, f"{later} requests, and {first} for the first page")
 
 
 def test_pages_are_in_numeric_order_and_searches_find_what_is_shown(

@@ -1182,7 +1182,7 @@ components:
     numeric:
       name: numeric
       in: query
-      description: Order the numbers in names by their values. Each page reads all names of the directory.
+      description: Order the numbers in names by their values. The first page reads all names of the directory.
       schema: {type: boolean}
     past: {name: past, in: query, description: Add the last hour as `past`., schema: {type: boolean}}
     count:
