@@ -92,14 +92,17 @@ def test_a_failure_just_before_the_signal_costs_no_attempt(
 ) -> None:
     bench = Bench(workspace.node(), "dtctl")
     gate = workspace.file("gate")
-    gated = f"sleep 0.5; echo $PPID; while [ -e {gate} ]; do sleep 0.05; done; exit 1"
+    gated = f"sleep 0.5; echo $PPID $$; while [ -e {gate} ]; do sleep 0.05; done; exit 1"
     bench.publish("sleep 0.5; exit 1", gated)
     with bench.worker() as worker:
-        supervisor = pathlib.Path(f"/proc/{int(worker.stdout.readline())}/stat")
+        supervisor, command = (
+            pathlib.Path(f"/proc/{int(pid)}/stat") for pid in worker.stdout.readline().split()
+        )
         until(lambda: bench.counts("dead") == [1], "a failure without a signal counts")
         worker.send_signal(signal.SIGSTOP)
         os.remove(gate)
-        until(lambda: ") Z " in supervisor.read_text(), "the command ends")
+        until(lambda: not command.exists(), "the command ends")
+        until(lambda: ") S " in supervisor.read_text(), "the supervisor has reported that")
         worker.terminate()
         worker.send_signal(signal.SIGCONT)
         worker.wait(lib.WAIT_S)
