@@ -60,7 +60,7 @@ set_target_properties (dt_storage_sim PROPERTIES INTERFACE_DT_SIMULATED ON COMPA
 # The actor that owns a group's log and hard state.
 dt_library (dt_storage_actor
     SOURCES node/disk_reserve_actor.c log/log_writer_actor.c log/log_writer_actor_disk.c log/log_writer_actor_open.c log/log_writer_actor_past.c log/log_writer_actor_erase.c
-            log/log_writer_actor_journal.c log/log_journal.c log/log_journal_actor.c
+            log/log_writer_actor_journal.c log/log_journal_posix.c log/log_journal_actor.c
     LINK dt_storage dt_actors)
 
 # The node's disk: calls suspend fibers.

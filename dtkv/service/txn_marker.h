@@ -11,6 +11,8 @@
 #include "base/dt_buffer.h"
 #include "dtkv/client/dt_client_txn.h"
 
+#define TXN_MARKERS_PATH "once" // Each team has a directory there.
+
 enum { TXN_MARKER_TTL_MS = 86400000, TXN_MARKER_TTL_MS_MIN = 1000, TXN_DIGEST_DIGITS = 32 };
 
 // One numbered request.

@@ -10,7 +10,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "storage/log/log_journal_internal.h"
+#include "storage/log/log_journal_actor.h"
 #include "storage/vfs/vfs_tree.h"
 
 #define REVIEW_NS (100 * INT64_C (1000000))

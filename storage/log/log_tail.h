@@ -42,7 +42,7 @@ log_tail_head_t log_tail_record_head (const log_batch_t *record);
 typedef struct {
     dt_buffer_t records; // Owned references, oldest first.
     bool is_damaged;     // The journal is, so records may be missing.
-    void *writer;        // For log_journal.c.
+    void *writer;        // For log_journal_posix.c.
 } log_tail_t;
 
 // A new tail is zeroed. The second function takes a log_tail_t, and frees it.

@@ -4,6 +4,7 @@ A typed_writer reads one JSON object a line, with `call`, `path` and perhaps `va
 whether a write has succeeded, or the names or the count of a subtree without `%types`.
 """
 
+import itertools
 import json
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -272,6 +273,22 @@ def test_large_types_are_read_again_once_they_have_changed(workspace):
             for _ in range(2):
                 console.put("/v1/keys/http/k000001?type=number", b"1")
                 check_equal(listed("http", "number"), True)
+
+
+def test_types_that_change_while_they_are_read_are_not_called_malformed(workspace):
+    def move_a_name():
+        for turn in itertools.takewhile(lambda _: not asked.done(), itertools.count()):
+            parts = ['{"number":["moving"]}', '{"number":["other"]}'][:: 1 if turn % 2 else -1]
+            store.put_many({"d.%types": parts[0], "d.%types2": parts[1]})
+
+    node = workspace.node(console=PORT)
+    console = Http(node)
+    with connect(node.endpoint) as store, ThreadPoolExecutor() as pool:
+        typed = "/v1/keys/d/other?type=number"
+        asked = pool.submit(lambda: [console.put(typed, b"1") for _ in range(100)])
+        move_a_name()
+        check_equal([x.body for x in asked.result() if b"malformed" in x.body], [])
+        check_equal(console.put(typed, b"1").status, 204)
 
 
 def test_concurrent_writers_lose_no_type_behind_a_mount_point(workspace):

@@ -225,7 +225,27 @@ int kv_model_route (const kv_model_t *self, uint16_t operation, const kv_object_
         }
         return DTKV_SPANS_GROUPS;
     }
-    return first ? s_moved (first, reply) : 0;
+    const kv_model_node_t *mounts[sizeof paths.paths / sizeof *paths.paths];
+    size_t count = 0;
+    for (size_t i = 0; first && self->agreed.has_level_13 && i < paths.count; i++) {
+        mounts[count] = s_through (self, (msgpack_slice_t){paths.paths[i].data, paths.live[i]});
+        size_t at = 0;
+        while (mounts[at] != mounts[count]) {
+            at++;
+        }
+        count += at == count;
+    }
+    if (count < 2) {
+        return first ? s_moved (first, reply) : 0;
+    }
+    msgpack_write_array (reply, 3);
+    msgpack_write_bin (reply, first->path, (uint32_t) first->path_bytes);
+    s_write_group (first, reply);
+    msgpack_write_array (reply, (uint32_t) count - 1);
+    for (size_t i = 1; i < count; i++) {
+        msgpack_write_bin (reply, mounts[i]->path, (uint32_t) mounts[i]->path_bytes);
+    }
+    return DTKV_MOVED;
 }
 
 static int s_may_replace (const kv_model_t *self, const kv_model_node_t *node,

@@ -82,6 +82,7 @@ def test_a_lost_journal_is_never_taken_for_an_empty_one(workspace: lib.Workspace
     check(ran.code != 0 and "--salvage" in ran.err, ran)
     check("LOST" in lib.run([*restore, "--salvage"]).err, "it tells of the loss")
     restored.start()
+    Path(node.data_dir, "journal").mkdir()
     node.start(wait=False).wait_log("may lack acknowledged entries", node.log_start)
 
 
@@ -89,7 +90,13 @@ def test_other_nodes_repair_what_a_lost_journal_had(workspace: lib.Workspace) ->
     cluster = lib.Cluster(workspace, groups=f"1-{GROUPS}", journal="always").start()
     node = cluster.nodes[cluster.leader()]
     kill_under_load(node)
-    shutil.rmtree(Path(node.data_dir, "journal"))
+    journal, aside = Path(node.data_dir, "journal"), Path(workspace.path, "aside")
+    journal.rename(aside)
+    node.start(wait=False).wait_log("journal is missing", node.log_start)
+    check(node.process.wait(lib.WAIT_S) != 0, "it does not start without it")
+    check("REPAIR" not in node.log(node.log_start), "so that it can still be put back")
+    node.kill()
+    journal.mkdir()
     node.start()
     until(lambda: node.log(node.log_start).count("REPAIR done") == GROUPS, "all are repaired")
     contents(node)

@@ -23,6 +23,7 @@ VALUES = {
     "observers": tuple(f"4=tcp://c{i}:1,tcp://c{i}:2" for i in range(3)),
     "rejoin": ("yes", "no", "yes"),
     "join": ("yes", "no", "yes"),
+    "journal": ("always", "never", "auto"),
     "seed": ("tcp://10.0.0.1:7001", "tcp://10.0.0.1:7002", "tcp://10.0.0.1:7003"),
     "advertise-peer": ("tcp://a:1", "tcp://b:1", "tcp://c:1"),
     "advertise-service": ("tcp://a:2", "tcp://b:2", "tcp://c:2"),

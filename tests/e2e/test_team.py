@@ -183,8 +183,10 @@ def test_markers_move_with_their_team(workspace: Workspace) -> None:
     check_equal(mounts(), {})
     guarded.ask(operator, "move-subtree", "teams.shop", "--to=2")
     guarded.ask(operator, "move-subtree", "teams.none", "--to=2")
-    guarded.admin("move-subtree", "eu", "--to=3", "--no-wait")
-    lib.until(lambda: mounts() == {"once.shop": 2, "once.mail": 3}, "both have moved")
+    said = guarded.admin("move-subtree", "eu", "--to=3", "--no-wait").err
+    check("once.mail" in said, said)
+    guarded.admin("move-subtree", "eu", "--to=3")
+    check_equal(mounts(), {"once.shop": 2, "once.mail": 3})
     for _ in range(2):
         guarded.admin("move-subtree", "teams.shop", "--to=new")
         check_equal(mounts(), {"once.shop": 4, "once.mail": 3})

@@ -249,7 +249,7 @@ END_TEST
 
 // --- damage --------------------------------------------------------------------------------------
 
-START_TEST (a_damaged_or_missing_journal_means_a_repair_or_a_refusal)
+START_TEST (a_damaged_or_emptied_journal_means_a_repair_or_a_refusal)
 {
     char path[LOG_PATH_BYTES];
     log_segment_path (path, LOG_JOURNAL_DIRECTORY, 1);
@@ -258,6 +258,7 @@ START_TEST (a_damaged_or_missing_journal_means_a_repair_or_a_refusal)
                           0);
     } else {
         ck_assert_int_eq (vfs_tree_remove (s_vfs (), LOG_JOURNAL_DIRECTORY), 0);
+        ck_assert_int_eq (s_vfs ()->ops->mkdir (s_vfs (), LOG_JOURNAL_DIRECTORY), 0);
         ck_assert_int_eq (s_vfs ()->ops->sync_directory (s_vfs (), ""), 0);
     }
     s_crash ();
@@ -299,7 +300,7 @@ int main (void)
     tcase_add_test (tcase, a_failed_checkpoint_keeps_the_journal_for_the_next_start);
     tcase_add_test (tcase, a_stop_leaves_a_directory_that_older_versions_open);
     tcase_add_test (tcase, an_erasure_ends_only_when_the_journal_is_gone);
-    tcase_add_loop_test (tcase, a_damaged_or_missing_journal_means_a_repair_or_a_refusal, 0, 2);
+    tcase_add_loop_test (tcase, a_damaged_or_emptied_journal_means_a_repair_or_a_refusal, 0, 2);
     tcase_add_test (tcase, the_repair_of_a_log_waits_for_the_entries_in_the_journal_too);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

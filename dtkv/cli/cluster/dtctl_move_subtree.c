@@ -188,31 +188,33 @@ static admin_move_t s_side_move (dtctl_t *ctl, service_caller_t *caller, uint32_
     return self;
 }
 
-// Do to a team's markers what the command has done to its directory.
-static int s_move_marker_directory (dtctl_t *ctl, admin_move_t *self)
+// They wait for the end of their team's move, because that may still fail or be cancelled.
+static int s_move_marker_directory (admin_move_t *self, const admin_move_t *team)
 {
-    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
-    const bool cancels = dtctl_args_has (&ctl->args, "cancel");
     int rc = admin_move_find_plan (self) ? 0 : admin_move_locate (self);
-    if (rc != 0 || (self->plan.state == 0 && (cancels || subtree->source == self->group))) {
+    if (rc != 0 || (self->plan.state == 0 && self->plan.goal.subtree.source == self->group)) {
         return rc;
     }
-    if (dtctl_args_has (&ctl->args, "dry-run")) {
-        dtctl_view_remark ("dry run: the same goes for the team's markers in %s", self->name);
+    if (team->reconciler.is_dry_run) {
+        dtctl_view_remark ("dry run: the team's markers in %s would move too", self->name);
         return 0;
     }
+    if (team->plan.state != CLUSTER_PLAN_DONE) {
+        dtctl_complain (
+            "note: the team's numbered writes are slower until its markers in %s follow; "
+            "for that, run this command again and let it finish",
+            self->name);
+        return 0;
+    }
+    dtctl_view_remark ("moving the team's markers in %s too", self->name);
     if (self->plan.state != 0) {
-        rc = cancels ? admin_move_cancel (self) : admin_move_resume (self);
+        rc = admin_move_resume (self);
     } else {
-        dtctl_view_remark ("moving the team's markers in %s too", self->name);
         rc = admin_move_choose_target (self);
         rc = rc ? rc : admin_move_start (self);
     }
-    return rc || dtctl_args_has (&ctl->args, "no-wait")
-               ? rc
-               : dtctl_plan_follow (&self->reconciler, &self->plan,
-                                    cancels ? CLUSTER_PLAN_CANCELLED : CLUSTER_PLAN_DONE,
-                                    UINT64_MAX);
+    return rc ? rc
+              : dtctl_plan_follow (&self->reconciler, &self->plan, CLUSTER_PLAN_DONE, UINT64_MAX);
 }
 
 // If a team's markers stayed behind, each of its numbered writes would cross groups.
@@ -230,7 +232,7 @@ static int s_move_markers (dtctl_t *ctl, const admin_move_t *move)
         subtree->path_bytes =
             (uint32_t) snprintf (subtree->path, sizeof subtree->path, "%s", self.name);
         at += subtree->path_bytes + 1;
-        rc = admin_move_lacks_subtree (&self) ? 0 : s_move_marker_directory (ctl, &self);
+        rc = admin_move_lacks_subtree (&self) ? 0 : s_move_marker_directory (&self, move);
         if (rc != 0) {
             dtctl_complain (
                 "note: that concerns only the team's markers in %s; run the same command "
@@ -284,7 +286,10 @@ static int dtctl_move_subtree (dtctl_t *ctl)
     } else if (rc == 0) {
         rc = s_move (ctl, &self, wait_ms);
     }
-    rc = rc ? rc : s_move_markers (ctl, &self);
+    if (!cancels && (rc == 0 || (self.plan.state != 0 && !cluster_plan_has_ended (&self.plan)))) {
+        const int later = s_move_markers (ctl, &self);
+        rc = rc ? rc : later;
+    }
     admin_move_deinit (&self);
     return rc;
 }
@@ -295,7 +300,7 @@ const dtctl_command_t dtctl_command_move_subtree = {
     "Copies the directory PATH in the background, pauses writes to it briefly, and mounts the target\n"
     "group there. Values, version numbers, times to live, owned keys, locks and quotas arrive.\n"
     "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
-    "Kept versions arrive too. The markers of a team in PATH, in once.NAME, follow in a second move.\n"
+    "Kept versions arrive too. The markers of a team in PATH, in once.NAME, follow once dtctl sees the end.\n"
     "\n"
     "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
     "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"

@@ -90,13 +90,9 @@ bool client_types_recall (const dt_client_t *client, dt_bytes_t prefix, dt_bytes
     return entry != NULL;
 }
 
-bool client_types_confirm (dt_client_t *client, dt_bytes_t prefix, dt_bytes_t name,
-                           const dt_call_options_t *options, protocol_traits_t *traits,
-                           dt_buffer_t *indexes)
+bool client_types_hold (dt_client_t *client, dt_bytes_t prefix, const dt_buffer_t *indexes,
+                        const dt_call_options_t *options)
 {
-    if (!client_types_recall (client, prefix, name, traits, indexes)) {
-        return false;
-    }
     dt_txn_t *txn = dt_txn_new ();
     dt_result_t *result = NULL;
     dt_iterator_t results;
@@ -104,11 +100,22 @@ bool client_types_confirm (dt_client_t *client, dt_bytes_t prefix, dt_bytes_t na
     client_types_require (prefix, indexes, txn);
     holds = dt_client_transaction (client, txn, options, &result) == DT_SUCCESS &&
             dt_result_txn (result, &holds, &results) && holds;
+    dt_result_free (&result);
+    dt_txn_destroy (&txn);
+    return holds;
+}
+
+bool client_types_confirm (dt_client_t *client, dt_bytes_t prefix, dt_bytes_t name,
+                           const dt_call_options_t *options, protocol_traits_t *traits,
+                           dt_buffer_t *indexes)
+{
+    if (!client_types_recall (client, prefix, name, traits, indexes)) {
+        return false;
+    }
+    const bool holds = client_types_hold (client, prefix, indexes, options);
     if (!holds) {
         client_types_forget (client);
     }
-    dt_result_free (&result);
-    dt_txn_destroy (&txn);
     return holds;
 }
 

@@ -37,4 +37,8 @@ void client_types_forget (const dt_client_t *client);
 // Add the conditions that a directory has exactly the parts with these indexes.
 void client_types_require (dt_bytes_t prefix, const dt_buffer_t *indexes, dt_txn_t *txn);
 
+// Ask the node whether they hold. False also if it does not say.
+bool client_types_hold (dt_client_t *client, dt_bytes_t prefix, const dt_buffer_t *indexes,
+                        const dt_call_options_t *options);
+
 #endif // CLIENT_TYPES_CACHE_H

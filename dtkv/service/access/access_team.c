@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/access/access_grants.h"
 #include "dtkv/service/cluster/admin_quotas.h"
+#include "dtkv/service/txn_marker.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define PARTLY_SUSPENDED "partly suspended: revoke both `all` and `create` to suspend it"
@@ -227,9 +228,9 @@ static int s_check (s_setup_t *self)
                                "a team cannot be named anyone, and its directory cannot be the "
                                "root or begin with @");
     }
-    if (self->is_new && client_path_is_within (team->directory, dt_text (ACCESS_TEAM_MARKERS))) {
+    if (self->is_new && client_path_is_within (team->directory, dt_text (TXN_MARKERS_PATH))) {
         return service_refuse (caller, SERVICE_BAD_RANGE,
-                               "the directory " ACCESS_TEAM_MARKERS
+                               "the directory " TXN_MARKERS_PATH
                                " is for the markers of numbered requests; "
                                "give another --dir");
     }
@@ -370,7 +371,7 @@ static int s_choose_markers (s_setup_t *self)
     if (self->is_new ? !self->grants : s_has_amounts (team)) {
         return 0;
     }
-    dt_buffer_printf (&self->markers, ACCESS_TEAM_MARKERS ".%s", team->name);
+    dt_buffer_printf (&self->markers, TXN_MARKERS_PATH ".%s", team->name);
     const dt_bytes_t path = dt_bytes (self->markers.data, self->markers.bytes);
     uint32_t rights;
     bool may = false;
@@ -380,7 +381,7 @@ static int s_choose_markers (s_setup_t *self)
         if (rc == 0 && !may) {
             service_warn (self->caller,
                           "note: %s cannot number its requests until this command is run with the "
-                          "permission admin on " ACCESS_TEAM_MARKERS ".%s",
+                          "permission admin on " TXN_MARKERS_PATH ".%s",
                           team->name, team->name);
         }
     }
@@ -641,8 +642,8 @@ int access_team_show (const access_team_t *team, service_caller_t *caller)
 static void s_add_markers (dt_buffer_t *paths, dt_bytes_t name, dt_bytes_t top)
 {
     const size_t start = paths->bytes;
-    dt_buffer_printf (paths, ACCESS_TEAM_MARKERS ".%.*s%c", (int) name.bytes,
-                      (const char *) name.data, 0);
+    dt_buffer_printf (paths, TXN_MARKERS_PATH ".%.*s%c", (int) name.bytes, (const char *) name.data,
+                      0);
     if (name.bytes >= ACCESS_NAME_BYTES ||
         s_overlap (dt_text ((const char *) paths->data + start), top)) {
         paths->bytes = start;

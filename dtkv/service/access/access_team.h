@@ -18,8 +18,6 @@
                          .disk_max = 1 << 30,                                                      \
                          .warn_percent = PROTOCOL_QUOTA_WARN})
 
-#define ACCESS_TEAM_MARKERS "once" // Each team has a directory there.
-
 enum { ACCESS_TEAM_WORK_MS = 20 }; // The limit work-ms of a new team, unless it has another.
 
 // Everything is borrowed.

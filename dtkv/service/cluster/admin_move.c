@@ -6,12 +6,12 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/cluster/cluster_guard.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/access/access_team.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_replicas.h"
 #include "dtkv/service/service_retry.h"
+#include "dtkv/service/txn_marker.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {
@@ -181,12 +181,9 @@ int admin_move_descend (admin_move_t *self, uint32_t start)
 
 bool admin_move_lacks_subtree (admin_move_t *self)
 {
-    static const char missing[] = "the path does not exist"; // The refusal has no code of its own.
     admin_work_t work = {.caller = self->reconciler.caller,
                          .group = self->reconciler.caller->group};
-    return admin_move_descend (self, admin_work_group_id (&work)) == DT_BAD_CHANGE &&
-           memmem (self->result->message.data, self->result->message.bytes, missing,
-                   strlen (missing));
+    return admin_move_descend (self, admin_work_group_id (&work)) == DT_BAD_CHANGE;
 }
 
 int admin_move_locate (admin_move_t *self)
@@ -344,10 +341,9 @@ static bool s_is_alone (const cluster_catalog_t *catalog, const cluster_subtree_
     bool is_alone = subtree->holder != 0 && subtree->source != catalog->first_group;
     for (size_t i = 0; is_alone && i < catalog->mounts_count; i++) {
         const cluster_mount_t *mount = &catalog->mounts[i];
-        is_alone =
-            mount->group != subtree->source ||
-            strncmp (mount->path, ACCESS_TEAM_MARKERS ".", sizeof ACCESS_TEAM_MARKERS) == 0 ||
-            cluster_subtree_is_at (subtree, mount->path, mount->path_bytes);
+        is_alone = mount->group != subtree->source ||
+                   strncmp (mount->path, TXN_MARKERS_PATH ".", sizeof TXN_MARKERS_PATH) == 0 ||
+                   cluster_subtree_is_at (subtree, mount->path, mount->path_bytes);
     }
     return is_alone;
 }

@@ -43,7 +43,7 @@ bool admin_move_find_plan (admin_move_t *self);
 // is moving or waits in line, also set the target, the token and the state.
 int admin_move_locate (admin_move_t *self);
 
-// Whether the group of the path says that it does not exist. Nothing is reported.
+// Whether the group of the path says that nothing is there that could move. Nothing is reported.
 bool admin_move_lacks_subtree (admin_move_t *self);
 
 // Cancel the move, unless this is a dry run.

@@ -72,7 +72,7 @@ bool document_exists_since (service_caller_t *caller, dt_bytes_t path, uint64_t 
     return exists;
 }
 
-int document_types_read (document_types_t *self, service_caller_t *caller, dt_result_t **result_p)
+static int s_read_parts (document_types_t *self, service_caller_t *caller, dt_result_t **result_p)
 {
     protocol_types_t *table = &self->table;
     dt_buffer_t buffer = {0};
@@ -101,6 +101,30 @@ int document_types_read (document_types_t *self, service_caller_t *caller, dt_re
     dt_buffer_deinit (&buffer);
     self->is_denied = code == DT_DENIED;
     return self->is_denied || code == DT_NOT_FOUND || code == DT_KEY_TOO_LONG ? DT_SUCCESS : code;
+}
+
+// Parts that were read at different moments may list a name twice, and so only seem to be malformed.
+static bool s_is_torn (const document_types_t *self, service_caller_t *caller)
+{
+    dt_call_options_t options = caller->options (caller, 0);
+    options.group = self->group ? self->group : options.group;
+    return self->table.is_irregular && self->table.parts.bytes > 1 && !self->is_denied &&
+           !protocol_types_is_too_large (&self->table) &&
+           !client_types_hold (caller->client, self->prefix, &self->indexes, &options);
+}
+
+int document_types_read (document_types_t *self, service_caller_t *caller, dt_result_t **result_p)
+{
+    enum { READS_MAX = 16 };
+    int code = s_read_parts (self, caller, result_p);
+    for (int reads = 1; code == DT_SUCCESS && s_is_torn (self, caller); reads++) {
+        document_types_deinit (self);
+        code = reads < READS_MAX ? s_read_parts (self, caller, result_p) : DT_BUSY;
+    }
+    if (code == DT_BUSY && *result_p && (*result_p)->code != DT_BUSY) {
+        dt_result_free (result_p);
+    }
+    return code;
 }
 
 void document_types_deinit (document_types_t *self)

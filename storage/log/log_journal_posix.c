@@ -1,4 +1,4 @@
-#include "storage/log/log_journal_internal.h"
+#include "storage/log/log_journal_actor.h"
 
 #include <stdlib.h>
 
@@ -16,6 +16,15 @@ enum {
 int log_journal_open (vfs_t *vfs, const dt_env_t *env, const data_dir_identity_t *identity,
                       log_journal_use_t use, log_journal_t **self_p)
 {
+    // A repair could not be undone if the directory turned up again.
+    if (identity->version == DATA_DIR_VERSION_JOURNAL && !log_journal_exists (vfs)) {
+        dt_log_error (env, "log",
+                      "the directory " LOG_JOURNAL_DIRECTORY
+                      " is missing, and has the last writes before the node ended. Put it back. If "
+                      "it is lost, see docs/operate/TROUBLESHOOTING.md");
+        *self_p = NULL;
+        return DT_ERR_CORRUPT;
+    }
     log_journal_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
     self->use = use;

@@ -1,7 +1,7 @@
-// log_journal_internal - what log_journal.c shares with the journal's actor.
+// log_journal_actor - what log_journal_posix.c shares with the journal's actor.
 
-#ifndef LOG_JOURNAL_INTERNAL_H
-#define LOG_JOURNAL_INTERNAL_H
+#ifndef LOG_JOURNAL_ACTOR_H
+#define LOG_JOURNAL_ACTOR_H
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -50,4 +50,4 @@ void log_journal_answer (log_journal_t *self, log_journal_record_t *record, int 
 // log_journal_actor.c
 void log_journal_actor_destroy (struct log_journal_actor **self_p);
 
-#endif // LOG_JOURNAL_INTERNAL_H
+#endif // LOG_JOURNAL_ACTOR_H
