@@ -148,7 +148,7 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
     guarded.ask(key, "rm", "-r", "-y", "t.shop.in")
     guarded.ask(key, "topic", "add", "t.shop.jobs")
     check_equal(guarded.admin("--group", "3", "status", "-o", "json").record()["topics"], 0)
-    check_equal(guarded.admin("mounts").lines, ["t.shop\t2"])
+    check_equal(guarded.admin("mounts").lines, ["once.shop\t2", "t.shop\t2"])
 
 
 def test_a_team_removes_a_mounted_topic_under_a_lock(workspace: Workspace) -> None:
