@@ -9,7 +9,7 @@ from lib import ROOT, Workspace, check_equal, main
 
 CONSTANT = (
     r"^(?:\s+|enum \{ )"
-    r"(\w+_VERSION|CLUSTER_CATALOG_FORMAT|ETCD_USERS_FORMAT|CONFIG_FORMAT\w*|DTKV_SNAPSHOT_\w+)"
+    r"(\w+_VERSION(?:_JOURNAL)?|CLUSTER_CATALOG_FORMAT|ETCD_USERS_FORMAT|CONFIG_FORMAT\w*|DTKV_SNAPSHOT_\w+)"
     r" =\s+(\d+)(?:,| \})"
 )
 NOT_FORMATS = r"DTKV_\w*(IF|CONDITION|WHAT|GRANT)_"  # versions of keys

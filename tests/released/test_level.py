@@ -5,8 +5,8 @@ import json
 import release
 from clusters import lead, levels
 from helpers.console import Http
+from helpers.journal import GROUPS, contents, kill_under_load
 from lib import Cluster, Workspace, check, check_equal, run, until
-from test_journal import GROUPS, contents, kill_under_load
 
 NEW = ("group", "set", "1", "sessions-max=500")  # It needs a level that the release lacks.
 

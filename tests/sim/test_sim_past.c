@@ -668,7 +668,7 @@ int main (void)
     TCase *tcase = tcase_create ("past");
     tcase_add_checked_fixture (tcase, NULL, s_teardown);
     tcase_add_loop_test (tcase, any_moment_is_answered_exactly_under_crashes_moves_and_clock_jumps,
-                         0, seeds ? (int) strtol (seeds, NULL, 10) : 8);
+                         0, seeds ? (int) strtol (seeds, NULL, 10) : 32);
     tcase_add_test (tcase, the_past_of_all_groups_stays_within_its_space);
     tcase_add_test (tcase, the_past_of_a_quiet_group_goes_when_it_is_too_old);
     tcase_add_test (tcase, a_time_before_the_group_began_or_in_the_future_is_refused);

@@ -1,5 +1,3 @@
-//go:build ignore
-
 // The driver of scripts/bench-features for Go. That script describes its lines.
 package main
 
