@@ -300,7 +300,7 @@ const dtctl_command_t dtctl_command_move_subtree = {
     "Copies the directory PATH in the background, pauses writes to it briefly, and mounts the target\n"
     "group there. Values, version numbers, times to live, owned keys, locks and quotas arrive.\n"
     "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
-    "Kept versions arrive too. The markers of a team in PATH, in once.NAME, follow once dtctl sees the end.\n"
+    "Kept versions arrive too. The markers of a team in PATH, in once.NAME, follow if you wait for the end.\n"
     "\n"
     "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
     "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"
