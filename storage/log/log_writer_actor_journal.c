@@ -31,7 +31,7 @@ void log_writer_count_waiting (log_writer_t *self)
     }
 }
 
-// The wait for the journal counts as a write, which can stall. Each answer begins it anew.
+// The wait for the journal counts as a write, which can stall. Each answer restarts it.
 static void s_renew_wait (log_writer_t *self)
 {
     log_sharing_t *sharing = &self->sharing;

@@ -58,7 +58,7 @@ def test_bench_features(workspace):
 
 def test_bench_go(workspace):
     if not shutil.which("go"):
-        raise lib.Skipped("there is no Go")
+        raise lib.Skipped("Go is not installed")
     text = output_of(workspace, "bench-go", "--seconds", "0.2", "--turns", "1")
     check_lines(text, r"^\| (put|get|lock|jobs) \| \d+ \| [1-9]", 7)
 

@@ -424,7 +424,7 @@ static void s_start_command (s_supervisor_t *self, const dtctl_supervisor_files_
     }
 }
 
-// Wait for a job, and drop the messages that came too late for the last one. False: there is no more.
+// Wait for a job, and drop the messages that came too late for the last one. False: no job follows.
 static bool s_await_job (int fd, dtctl_supervisor_files_t *files)
 {
     for (;;) {
