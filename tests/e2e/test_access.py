@@ -153,8 +153,10 @@ def test_the_first_administrator_comes_by_any_admin_socket(workspace: lib.Worksp
 
 def test_init_works_at_a_node_outside_the_first_group(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, spare=1)
-    start_joiner(guarded, "none")
+    joiner = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
+    # The catalog tells the node where the first group is. It arrives with the first poll.
+    joiner.wait_log("has generation 1 of the catalog")
     new = os.path.join(workspace.path, "new.key")
     guarded.ask_locally(2, "access", "init", new, "--cluster", guarded.cluster_key)
     guarded.ask(new, "access", "add", "alice", node=1)
