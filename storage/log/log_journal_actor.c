@@ -7,6 +7,7 @@
 
 #include "actors/actor_host.h"
 #include "actors/fiber/fiber_condition.h"
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
@@ -55,6 +56,7 @@ static void s_answer (s_actor_t *self, uint64_t index, int rc)
 
 static void s_fail (s_actor_t *self, int rc)
 {
+    dt_assert (rc != 0);
     if (self->failure == 0) {
         dt_log_warn (self->shared->env, "journal",
                      "cannot write the journal (%s); each group syncs its own log instead",

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 
@@ -80,7 +81,9 @@ static bool s_is_crowded (const log_journal_t *self, int64_t now_ns)
 
 void log_journal_count_waiting (log_journal_t *self, int change, int64_t now_ns)
 {
-    if (atomic_fetch_add_explicit (&self->waiting, change, memory_order_relaxed) >= CROWD_GROUPS) {
+    const int before = atomic_fetch_add_explicit (&self->waiting, change, memory_order_relaxed);
+    dt_assert (before + change >= 0);
+    if (before >= CROWD_GROUPS) {
         atomic_store_explicit (&self->crowded_ns, now_ns + CROWD_LASTS_NS, memory_order_relaxed);
     }
 }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
@@ -22,6 +23,7 @@ static log_batch_t *s_record_new (dt_blob_t *blob, const log_entry_t *entry)
 
 log_batch_t *log_tail_record_new (const log_tail_head_t *head, const dt_buffer_t *entries)
 {
+    dt_assert (head->first > 0 && head->first <= head->last && entries->bytes > 0);
     dt_blob_t *blob = dt_blob_new (LOG_TAIL_HEAD_BYTES + entries->bytes);
     uint8_t *data = dt_blob_data (blob);
     bytes_put_u32 (data, head->group_id);
@@ -39,6 +41,7 @@ log_batch_t *log_tail_record_new (const log_tail_head_t *head, const dt_buffer_t
 
 log_tail_head_t log_tail_record_head (const log_batch_t *record)
 {
+    dt_assert (record->count == 1 && record->entries[0].payload_bytes >= LOG_TAIL_HEAD_BYTES);
     const uint8_t *data = record->entries[0].payload;
     return (log_tail_head_t){.group_id = bytes_get_u32 (data),
                              .place = {bytes_get_u32 (data + 4), bytes_get_u64 (data + 8)},

@@ -3,6 +3,7 @@
 // Entries go there only if all before them are durable or have gone there too, and only if they fit into the
 // present segment. So a tail has no gap, and a checkpoint never needs disk space.
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
 #include "storage/log/log_writer_actor_internal.h"
@@ -80,6 +81,7 @@ static void s_send (log_writer_t *self)
                             .place = log_store_place (self->store),
                             .first = sharing->first,
                             .last = log_store_last (self->store)};
+    dt_assert (sharing->is_possible && sharing->entries.bytes <= RECORD_BYTES_MAX);
     (void) log_store_term (self->store, head.first - 1, &head.prev_term);
     const bool is_sent = log_journal_send (self->options.journal, self->actor,
                                            log_tail_record_new (&head, &sharing->entries));

@@ -1,4 +1,4 @@
-"""Runs a program with a mirror in each language, for test_mirrors.py and scripts/bench-mirror.
+"""Runs a program with a mirror in each language, for test_mirrors.py.
 
 A reader takes the arguments ENDPOINTS PATH [KEY_FILE]. For each line "COUNT NAME", it reads the mirror's member NAME
 (the whole value if NAME is empty) COUNT times, and prints the JSON array [nanoseconds for one read, last value].

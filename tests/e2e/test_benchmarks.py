@@ -53,7 +53,7 @@ def test_bench_zmq_api(workspace):
 
 def test_bench_features(workspace):
     text = output_of(workspace, "bench-features", "--size", "1000", "--seconds", "0.01")
-    check_lines(text, rf"^\| \w+ \| \w+ \| (C|Python) (\| {NUMBER} ){{3}}\|$", 80)
+    check_lines(text, rf"^\| \w+ \| \w+ \| (C|Python) (\| {NUMBER} ){{3}}\|$", 96)
 
 
 def test_bench_go(workspace):
@@ -213,14 +213,6 @@ def test_bench_instructions(workspace):
 def test_bench_render(workspace):
     text = output_of(workspace, "bench-render", "--keys", "10", "--writes", "3", "--nodes", "1")
     check_lines(text, r"^\| 10( \| [\d.]+ ms){3} \|$")
-
-
-def test_bench_mirror(workspace):
-    if lib.run([os.path.join(lib.ROOT, "scripts/deps-js")], code=None, wait_s=300).code:
-        lib.leave_out("bench-mirror", "the JavaScript client needs Node.js 26 and its packages")
-        return
-    text = output_of(workspace, "bench-mirror", "--keys", "10", "--reads", "1000")
-    check_lines(text, r"^\| JavaScript \| 1000 \| \d+ ns \| \d+ \| \d+ \|$")
 
 
 def test_bench_move(workspace):

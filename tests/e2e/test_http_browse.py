@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import base64
+import io
+import json
 import random
 import re
 import time
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
 import lib
 from lib import check, check_equal
@@ -27,6 +30,76 @@ def read_all(api: Api, request: str) -> list[Any]:
 def numeric_key(name: str) -> Any:
     parts = re.findall("[0-9]+|.", name)
     return [("0", int(part)) if part.isdigit() else (part, 0) for part in parts], len(name), name
+
+
+class Packed(io.BytesIO):
+    """A packed page, read as the reference describes it, into the values that JSON would show."""
+
+    def number(self) -> int:
+        return int.from_bytes(self.read(8), "big")
+
+    def shown(self) -> Any:
+        length = int.from_bytes(self.read(4), "big")
+        if length == 0xFFFFFFFF:
+            return None
+        data = self.read(length)
+        return (
+            {"text": data.decode()}
+            if data.isascii()
+            else {"base64": base64.b64encode(data).decode()}
+        )
+
+    def key(self) -> list[Any]:
+        return [
+            self.shown()["text"],
+            self.shown()["text"],
+            self.shown(),
+            self.number(),
+            self.number(),
+        ]
+
+    def message(self) -> dict[str, Any]:
+        fields = {
+            "offset": self.number(),
+            "time_ms": self.number(),
+            "key": self.shown(),
+            "value": self.shown(),
+        }
+        headers = [{"name": self.shown(), "value": self.shown()} for _ in range(self.number())]
+        return {**fields, "headers": headers}
+
+
+def test_a_packed_page_has_what_its_json_has(workspace: lib.Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Api(node)
+
+    def both(request: str, read: Any) -> tuple[list[Any], list[Any]]:
+        page = api(200, f"GET {request}")
+        packed = Packed(api.http.ask("GET", f"/v1/{request}&packed", None, {}).body)
+        items = page.pop("items")
+        check_equal(json.loads(packed.readline()), page)
+        unpacked = [read(packed) for _ in items]
+        check(items and not packed.read(), request)
+        return unpacked, items
+
+    node.ctl("put", "-p", "d.a%2Eb.c", "line\nbreak")
+    node.ctl("put", "d.empty", "")
+    node.ctl("put", "d.bytes", "-", stdin=b"\xff\0")
+    api(201, "PUT topics/d/t")
+    for query in "values&recursive", "recursive&limit=2", "values&after=bytes":
+        unpacked, items = both(f"keys/d/?{query}", Packed.key)
+        names = [unquote(item["path"]).strip("/").replace("/", ".")[2:] for item in items]
+        fields = [
+            [item.get(name) for name in ("kind", "value", "version", "index")] for item in items
+        ]
+        check_equal(unpacked, [[name, *rest] for name, rest in zip(names, fields)], query)
+    headers = [{"name": "h", "value": None}, {"name": "h", "value": ""}]
+    full = {"value": {"base64": "/wA="}, "key": "k", "headers": headers}
+    api(201, "POST messages/d/t", [{"value": None}, {"value": "", "key": ""}, full])
+    check_equal(*both("messages/d/t?from=first", Packed.message))
+    for other in "names", "numeric", "count", "match=a", "find=a":
+        api(400, f"GET keys/d/?packed&{other}")
+    api(400, "GET keys/d/?packed&values", X_Requested_With="console")  # It would show secrets.
 
 
 def test_numeric_pages_that_jump_miss_no_name(workspace: lib.Workspace) -> None:

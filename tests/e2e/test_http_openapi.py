@@ -57,7 +57,7 @@ def tour_keys(call: Client, _node: lib.Node) -> None:
         check(call(name, 200, **place, names=True, limit=1)["items"], name)
         check(call(name, 200, **place, match="url")["items"], name)
         check(call(name, 200, **place, find="url")["items"], name)
-        check(call(name, 200, **place, numeric=True)["items"], name)
+        check(call(name, 200, **place, numeric=True, packed=False)["items"], name)
         check(call(name, 200, **place, count=True)["count"], name)
         check_equal(call(name, 200, **place, types=True)["types"]["parts"], 0)
     call("deleteKey", 204, path="app.db", recursive=True, **IF_EXISTS, **IF_CHANGED)
@@ -191,7 +191,10 @@ def tour_topics(call: Client, _node: lib.Node) -> None:
     call("setPosition", 204, {"offset": 1}, **same, name="reader")
     start: Any
     for start in {"from": "first"}, {"last": 2}, {"time_ms": 1}, {"consumer": "reader"}:
-        check(call("readMessages", 200, **same, **start, limit=5, wait_ms=1)["items"], str(start))
+        check(
+            call("readMessages", 200, **same, **start, limit=5, wait_ms=1, packed=False)["items"],
+            str(start),
+        )
     check(
         call("listTopics", 200, path="jobs", limit=5, after="a", past=True)["items"],
         "a topic is listed",

@@ -22,6 +22,8 @@ const (
 	slowestLink  = 50_000                  // bytes per second; an upload shows no progress once the kernel has it
 )
 
+const presizedMax = 16 << 20 // A longer body gets its memory only as it arrives.
+
 var (
 	errSilent = errors.New("the node does not answer")
 	startup   = time.Now()
@@ -132,7 +134,12 @@ func (c *Client) roundTrip(ctx context.Context, x *exchange, r *request, body []
 	if r.stream != nil && in.StatusCode == http.StatusOK {
 		return reply, r.stream(x)
 	}
-	reply.body, err = io.ReadAll(x)
+	var whole bytes.Buffer
+	if in.ContentLength > 0 && in.ContentLength <= presizedMax {
+		whole.Grow(int(in.ContentLength) + bytes.MinRead)
+	}
+	_, err = whole.ReadFrom(x)
+	reply.body = whole.Bytes()
 	return reply, err
 }
 

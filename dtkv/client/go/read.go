@@ -2,7 +2,6 @@ package dongting
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
 )
@@ -105,6 +104,7 @@ func (v View) list(ctx context.Context, dir Path, recursive string) ([]Item, err
 	after, restarts := "", 0
 	for {
 		r := v.request("keys", dir).directory().with("values", "true").with("recursive", recursive)
+		r.with("packed", "true").with("limit", "10000")
 		if after != "" {
 			r.with("after", after)
 		}
@@ -116,19 +116,32 @@ func (v View) list(ctx context.Context, dir Path, recursive string) ([]Item, err
 		if err != nil {
 			return nil, err
 		}
-		var page struct {
-			Items []wireItem
-			Next  string
-		}
-		if err := json.Unmarshal(reply.body, &page); err != nil {
+		var head struct{ Next string }
+		page := packed{head: &head}
+		if err := page.open(reply.body); err != nil {
 			return nil, err
 		}
-		for _, found := range page.Items {
-			items = append(items, found.item())
+		if items = appendItems(items, dir, &page); page.err != nil {
+			return nil, page.err
 		}
-		if after = page.Next; after == "" {
+		if after = head.Next; after == "" {
 			return items, nil
 		}
 		v.at = orDefault(reply.header.Get("Dongting-Moment"), v.at)
 	}
+}
+
+func appendItems(items []Item, dir Path, page *packed) []Item {
+	prefix, kind := dir.dotted, ""
+	if prefix != "" {
+		prefix += "."
+	}
+	for page.more() {
+		path := Path{prefix + string(page.bytes()), true}
+		if text := page.bytes(); string(text) != kind {
+			kind = string(text)
+		}
+		items = append(items, Item{Path: path, Kind: kind, Value: page.bytes(), Version: page.number(), Index: page.number()})
+	}
+	return items
 }

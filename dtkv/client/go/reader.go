@@ -31,7 +31,7 @@ type Reader struct {
 	topic    Path
 	topicID  string
 	position int64
-	buffer   []wireRecord
+	buffer   []Record
 }
 
 // Read opens a reader. It returns ErrTrimmed if the message at the start has been deleted.
@@ -48,6 +48,7 @@ func (c *Client) Read(ctx context.Context, topic Path, start Start) (*Reader, er
 
 func (r *Reader) fetch(ctx context.Context, start Start, wait time.Duration) error {
 	read := newRequest("GET", "messages", r.topic, nil).with(start.parameter, start.value).with("limit", "1000")
+	read.with("packed", "true")
 	if r.topicID != "" {
 		read.with("topic_id", r.topicID)
 	}
@@ -56,19 +57,35 @@ func (r *Reader) fetch(ctx context.Context, start Start, wait time.Duration) err
 		read.with("wait_ms", digits(milliseconds(wait))).wait = wait
 		call = r.client.persist
 	}
-	var page struct {
-		Items   []wireRecord
+	var head struct {
 		Next    number
 		TopicID string `json:"topic_id"`
 	}
+	page := packed{head: &head}
 	if err := call(ctx, read, &page); err != nil {
 		return err
 	}
-	r.buffer, r.topicID, r.position = page.Items, page.TopicID, int64(page.Next)
-	if len(page.Items) > 0 {
-		r.position = int64(page.Items[0].Offset)
+	var records []Record
+	for page.more() {
+		records = append(records, unpackRecord(&page))
+	}
+	if page.err != nil {
+		return page.err
+	}
+	r.buffer, r.topicID, r.position = records, head.TopicID, int64(head.Next)
+	if len(records) > 0 {
+		r.position = records[0].Offset
 	}
 	return nil
+}
+
+func unpackRecord(page *packed) Record {
+	record := Record{Offset: page.number(), Time: time.UnixMilli(page.number())}
+	record.Key, record.Value = page.bytes(), page.bytes()
+	for left := page.number(); left > 0 && page.err == nil; left-- {
+		record.Headers = append(record.Headers, Header{string(page.bytes()), page.bytes()})
+	}
+	return record
 }
 
 // Next returns the next message, and waits for it until ctx ends, also through an outage.
@@ -98,7 +115,7 @@ func (r *Reader) next(ctx context.Context, wait time.Duration) (Record, error) {
 	if len(r.buffer) == 0 {
 		return Record{}, io.EOF
 	}
-	record := r.buffer[0].record()
+	record := r.buffer[0]
 	r.buffer, r.position = r.buffer[1:], record.Offset+1
 	return record, nil
 }

@@ -107,7 +107,12 @@ func (c *Client) call(ctx context.Context, r *request, result any) error {
 	if err != nil || result == nil {
 		return err
 	}
-	if err := json.Unmarshal(reply.body, result); err != nil {
+	if page, ok := result.(*packed); ok {
+		err = page.open(reply.body)
+	} else {
+		err = json.Unmarshal(reply.body, result)
+	}
+	if err != nil {
 		return fmt.Errorf("dongting: cannot decode the response: %w", err)
 	}
 	return nil

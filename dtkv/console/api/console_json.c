@@ -238,8 +238,7 @@ json_t *console_json_key (dt_bytes_t path, bool directory)
                       console_json_param (path));
 }
 
-// As dtctl calls them.
-static const char *s_kind (dt_bytes_t path, const dt_node_t *node)
+const char *console_json_kind (dt_bytes_t path, const dt_node_t *node)
 {
     if ((node->flags & (DT_NODE_TOPIC | DT_NODE_MOUNT)) == DT_NODE_TOPIC) {
         return topic_part_names[topic_part (path, dt_bytes (NULL, 0), node)];
@@ -252,9 +251,15 @@ static const char *s_kind (dt_bytes_t path, const dt_node_t *node)
                                              : "value";
 }
 
+bool console_json_has_value (const dt_node_t *node)
+{
+    uint32_t group;
+    return node->has_value || dt_node_group (node, &group);
+}
+
 static void s_add_number (json_t *self, const char *name, uint64_t number)
 {
-    json_object_set_new (self, name, json_integer ((json_int_t) number));
+    json_object_set_new_nocheck (self, name, json_integer ((json_int_t) number));
 }
 
 static void s_add_meta (json_t *self, const dt_node_t *node, uint64_t left_ms)
@@ -281,22 +286,21 @@ json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_val
                            uint64_t left_ms)
 {
     json_t *self = console_json_key (path, console_is_directory (node));
-    json_object_set_new (self, "kind", json_string (s_kind (path, node)));
+    json_object_set_new (self, "kind", json_string (console_json_kind (path, node)));
     if (node->flags & DT_NODE_MOUNT && node->flags & DT_NODE_TOPIC) {
         json_object_set_new (self, "topic", json_true ());
     }
     uint32_t group;
-    const bool is_mount = dt_node_group (node, &group); // Its value names the group too.
-    if (is_mount) {
+    if (dt_node_group (node, &group)) {
         s_add_number (self, "group", group);
     }
-    if (node->has_value || is_mount) {
+    if (console_json_has_value (node)) {
         s_add_number (self, "bytes", node->value.bytes);
     }
     if (node->has_meta) {
         s_add_meta (self, node, left_ms);
     }
-    if (with_value && (node->has_value || is_mount)) {
+    if (with_value && console_json_has_value (node)) {
         json_object_set_new (self, "value", console_json_bytes (node->value));
     }
     return self;

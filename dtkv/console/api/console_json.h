@@ -35,6 +35,12 @@ json_t *console_json_with_params (json_t *object);
 // The name and path of a key.
 json_t *console_json_key (dt_bytes_t path, bool directory);
 
+// What dtctl calls such a node.
+const char *console_json_kind (dt_bytes_t path, const dt_node_t *node);
+
+// The value of a mount point names its group.
+bool console_json_has_value (const dt_node_t *node);
+
 // A key with its node. left_ms as dt_result_left_ms gives it.
 json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_value,
                            uint64_t left_ms);

@@ -39,11 +39,12 @@ typedef struct {
     dt_bytes_t match;   // empty: everything does
     bool finds;         // `match` is from the parameter find.
     console_search_t search;
+    console_items_t form;
     bool names, values, recursive, reveals;
 } s_query_t;
 
 typedef struct {
-    json_t *items;
+    console_items_t items;
     uint64_t index;
     dt_buffer_t path;  // Scratch space.
     dt_bytes_t *paths; // Of what has matched, if the nodes are fetched later.
@@ -112,10 +113,12 @@ static bool s_add (console_call_t *self, const s_query_t *query, const dt_list_i
         if (page->masks.is_on) {
             document_secrets_want (&page->masks.secrets, path);
         }
+    } else if (page->items.is_packed) {
+        console_items_pack_node (&page->items, item->name, path, &item->node, query->values);
     } else {
-        json_array_append_new (page->items, item->has_node
-                                                ? s_show_node (query, page, path, &item->node)
-                                                : console_json_key (path, false));
+        console_items_add (&page->items, item->has_node
+                                             ? s_show_node (query, page, path, &item->node)
+                                             : console_json_key (path, false));
     }
     page->found++;
     page->listed += path.bytes;
@@ -143,10 +146,9 @@ static bool s_fetch_found (console_call_t *self, const s_query_t *query, s_page_
     }
     for (size_t i = 0; i < page->found && dt_batch_item_next (&nodes, &node); i++) {
         if (node.has_node) {
-            json_array_append_new (page->items,
-                                   s_show_node (query, page, page->paths[i], &node.node));
+            console_items_add (&page->items, s_show_node (query, page, page->paths[i], &node.node));
         } else if (node.code == DT_BATCH_TOO_LARGE || !query->is_live) { // or removed meanwhile
-            json_array_append_new (page->items, console_json_key (page->paths[i], false));
+            console_items_add (&page->items, console_json_key (page->paths[i], false));
         }
     }
     return true;
@@ -219,8 +221,8 @@ json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code)
                                                 (json_int_t) group, "error", dt_code_name (code)));
 }
 
-void console_list_answer (console_call_t *self, json_t *items, uint64_t index, dt_bytes_t after,
-                          dt_bytes_t moment, uint32_t unanswered)
+void console_list_answer (console_call_t *self, console_items_t *items, uint64_t index,
+                          dt_bytes_t after, dt_bytes_t moment, uint32_t unanswered)
 {
     dt_buffer_t text = {0};
     dt_buffer_append (&text, after.data, after.bytes);
@@ -230,13 +232,13 @@ void console_list_answer (console_call_t *self, json_t *items, uint64_t index, d
     }
     const dt_bytes_t next = dt_bytes (text.data, text.bytes);
     console_answer_index (self, index);
-    console_answer_json (
-        self, 200,
+    console_items_answer (
+        items, self,
         console_json_with_params (json_pack (
-            "{s:o, s:I, s:o, s:O, s:o*}", "path",
-            console_json_path (console_call_path (self), true), "index", (json_int_t) index, "next",
-            next.bytes ? console_json_path (next, false) : json_null (), "items", items,
-            "unanswered", unanswered ? json_integer (unanswered) : NULL)));
+            "{s:o, s:I, s:o, s:o*}", "path", console_json_path (console_call_path (self), true),
+            "index", (json_int_t) index, "next",
+            next.bytes ? console_json_path (next, false) : json_null (), "unanswered",
+            unanswered ? json_integer (unanswered) : NULL)));
     dt_buffer_deinit (&text);
 }
 
@@ -293,7 +295,7 @@ static dt_list_t *s_open (console_call_t *self, const s_query_t *query,
 
 static void s_show_page (console_call_t *self, s_query_t *query)
 {
-    s_page_t page = {.items = json_array (), .paths = dt_zalloc (query->limit, sizeof *page.paths)};
+    s_page_t page = {.items = query->form, .paths = dt_zalloc (query->limit, sizeof *page.paths)};
     const bool searches = query->match.bytes > 0;
     const dt_call_options_t options = console_call_reading (
         self, (s_fetches_later (query) || query->names ? DT_KEYS_ONLY : DT_META) |
@@ -309,14 +311,14 @@ static void s_show_page (console_call_t *self, s_query_t *query)
     page.unanswered = client_list_undescribed (list);
     const bool lacks_nodes = s_fetches_later (query) && page.found > 0;
     if (is_read && (!lacks_nodes || s_fetch_found (self, query, &page))) {
-        console_list_answer (self, page.items, page.index,
+        console_list_answer (self, &page.items, page.index,
                              dt_bytes (query->after.data, query->after.bytes),
                              client_list_moment (list), page.unanswered);
     }
     dt_list_close (&list);
     console_masks_deinit (&page.masks);
     console_search_deinit (&query->search);
-    json_decref (page.items);
+    dt_buffer_deinit (&page.items.text);
     dt_buffer_deinit (&page.path);
     free (page.paths);
 }
@@ -361,8 +363,8 @@ void console_list (console_call_t *self)
 {
     // A request with meta=false or types=false comes here too.
     static const char *const parameters[] = {
-        "limit", "after",      "names", "values", "match",   "recursive", "count", "meta",
-        "stale", "max_age_ms", "types", "find",   "numeric", "reveal",    "at",    NULL};
+        "limit",      "after", "names", "values",  "match",  "recursive", "count",  "meta", "stale",
+        "max_age_ms", "types", "find",  "numeric", "reveal", "at",        "packed", NULL};
     s_query_t query = {.limit = ITEMS_PRESET, .is_live = console_call_is_from_page (self)};
     bool count, numeric;
     query.finds = console_call_has (self, "find");
@@ -370,7 +372,7 @@ void console_list (console_call_t *self)
         console_call_flag (self, "values", &query.values) &&
         console_call_flag (self, "recursive", &query.recursive) &&
         console_call_flag (self, "reveal", &query.reveals) &&
-        console_call_flag (self, "count", &count) &&
+        console_call_flag (self, "count", &count) && console_items_choose (&query.form, self) &&
         console_call_flag (self, "numeric", &numeric) &&
         console_call_number (self, "limit", ITEMS_MAX, &query.limit) &&
         console_call_place (self, "after", &query.after) && s_split_after (self, &query) &&
@@ -386,6 +388,10 @@ void console_list (console_call_t *self)
             console_invalid (
                 self,
                 "the parameter numeric cannot be combined with count, recursive, find or match");
+        } else if (query.form.is_packed &&
+                   (numeric || count || query.names || query.match.bytes > 0)) {
+            console_invalid (self, "the parameter packed cannot be combined with numeric, count, "
+                                   "names, find or match");
         } else if (numeric) {
             console_list_in_order (self, query.limit,
                                    dt_bytes (query.after.data, query.after.bytes),

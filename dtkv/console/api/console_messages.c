@@ -14,7 +14,7 @@ enum {
     PAGE_ITEMS = 100,
     PAGE_ITEMS_MAX = 1000,
     PAGE_BYTES = 256 * 1024,
-    PAGE_HEADERS = 4096, // A page ends after so many, because each takes about 1 KiB as a json_t.
+    PAGE_HEADERS = 4096, // A page ends after so many.
 };
 
 static bool s_read_from (console_call_t *call, dt_topic_read_t *read)
@@ -98,6 +98,7 @@ typedef struct {
     int code;
     bool has_page;
     int64_t deadline_ms;
+    console_items_t items;
 } s_reading_t;
 
 // Returns true if the read is at the end of the topic. The next one then starts at the same offset.
@@ -122,19 +123,22 @@ static bool s_fetch_is_empty (console_call_t *call, s_reading_t *self)
     return s_is_empty (self, code, call->result);
 }
 
-static json_t *s_show_messages (console_call_t *call, dt_topic_page_t *page)
+static json_t *s_show_messages (console_call_t *call, dt_topic_page_t *page, console_items_t *items)
 {
     console_masks_t masks;
     console_masks_init (&masks, call, page->messages.left > 0 && console_call_is_from_page (call),
                         false);
-    json_t *items = json_array ();
     uint32_t headers = 0;
     for (dt_message_t message; headers < PAGE_HEADERS && dt_message_next (page, &message);) {
-        json_array_append_new (items, console_show_message (&masks, &message));
+        if (items->is_packed) {
+            console_items_pack_message (items, &message);
+        } else {
+            console_items_add (items, console_show_message (&masks, &message));
+        }
         headers += message.header_count;
     }
     console_masks_deinit (&masks);
-    return json_pack ("{s:o, s:o}", "next", console_json_number (page->offset), "items", items);
+    return json_pack ("{s:o}", "next", console_json_number (page->offset));
 }
 
 static void s_answer (console_call_t *call, s_reading_t *self)
@@ -149,11 +153,12 @@ static void s_answer (console_call_t *call, s_reading_t *self)
         return;
     }
     json_t *shown = code == DT_SUCCESS
-                        ? s_show_messages (call, page)
+                        ? s_show_messages (call, page, &self->items)
                         : console_json_error (code, dt_result_reason (call->result),
                                               DT_OUTCOME_NOT_DONE, call->result->message);
     if (page->messages.malformed) {
         json_decref (shown);
+        dt_buffer_deinit (&self->items.text);
         console_fail (call, DT_MALFORMED, NULL);
         return;
     }
@@ -163,7 +168,11 @@ static void s_answer (console_call_t *call, s_reading_t *self)
     if (code == DT_TRIMMED) {
         json_object_set_new (shown, "missed", console_json_number (page->first - page->offset));
     }
-    console_answer_json (call, code ? console_status (code, DT_OUTCOME_NOT_DONE) : 200, shown);
+    if (code == DT_SUCCESS) {
+        console_items_answer (&self->items, call, shown);
+    } else {
+        console_answer_json (call, console_status (code, DT_OUTCOME_NOT_DONE), shown);
+    }
 }
 
 static void s_answer_later (console_call_t *call)
@@ -213,7 +222,8 @@ void console_messages_get (console_call_t *call)
     uint64_t limit = PAGE_ITEMS, wait_ms = 0;
     if (!console_call_number (call, "limit", PAGE_ITEMS_MAX, &limit) ||
         !console_call_number (call, "wait_ms", PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
-        !console_call_id (call, "topic_id", &self.read.topic_id)) {
+        !console_call_id (call, "topic_id", &self.read.topic_id) ||
+        !console_items_choose (&self.items, call)) {
         return;
     }
     call->persists = wait_ms > 0;

@@ -331,17 +331,16 @@ static void s_answer (console_call_t *call, s_page_t *page, bool names, bool val
     }
     if (names ||
         (s_show_mounts (call, page, found) && s_show_keys (call, page, values, found, &count))) {
-        json_t *items = json_array ();
+        console_items_t items = {0};
         for (size_t i = 0; i < count; i++) {
             if (!json_is_null (json_array_get (found, i))) {
-                json_array_append (items, json_array_get (found, i));
+                console_items_add (&items, json_incref (json_array_get (found, i)));
             }
         }
         const bool has_more = count < page->count || page->beyond.bytes > 0;
-        console_list_answer (call, items, page->index,
+        console_list_answer (call, &items, page->index,
                              has_more ? document_segment (page->paths[count - 1]) : dt_text (""),
                              page->moment, 0);
-        json_decref (items);
     }
     json_decref (found);
 }

@@ -6,6 +6,7 @@
 
 #include "dtkv/client/dt_client_queue.h"
 #include "dtkv/console/api/console_fields.h"
+#include "dtkv/console/api/console_items.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 #include "transport/protocol/protocol_label.h"
 
@@ -57,8 +58,8 @@ console_handler_fn console_list, console_documents_get_types;
 void console_list_in_order (console_call_t *call, uint64_t limit, dt_bytes_t after,
                             dt_bytes_t moment, bool names, bool values, bool reveals);
 // Answer with such a page. `items` is borrowed, and `after` is empty after the last page.
-void console_list_answer (console_call_t *self, json_t *items, uint64_t index, dt_bytes_t after,
-                          dt_bytes_t moment, uint32_t unanswered);
+void console_list_answer (console_call_t *self, console_items_t *items, uint64_t index,
+                          dt_bytes_t after, dt_bytes_t moment, uint32_t unanswered);
 
 // For POST /v1/keys/: the actions, and their variants.
 console_handler_fn console_ttl, console_move;

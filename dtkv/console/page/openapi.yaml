@@ -148,6 +148,7 @@ paths:
         - {$ref: '#/components/parameters/match'}
         - {$ref: '#/components/parameters/find'}
         - {$ref: '#/components/parameters/numeric'}
+        - {$ref: '#/components/parameters/packed'}
         - {$ref: '#/components/parameters/count'}
         - {$ref: '#/components/parameters/types'}
         - {$ref: '#/components/parameters/at'}
@@ -183,6 +184,7 @@ paths:
         - {$ref: '#/components/parameters/match'}
         - {$ref: '#/components/parameters/find'}
         - {$ref: '#/components/parameters/numeric'}
+        - {$ref: '#/components/parameters/packed'}
         - {$ref: '#/components/parameters/count'}
         - {$ref: '#/components/parameters/types'}
         - {$ref: '#/components/parameters/at'}
@@ -575,6 +577,7 @@ paths:
       summary: Read a page of messages
       description: Give at most one of `from`, `last`, `time_ms` and `consumer`.
       parameters:
+        - {$ref: '#/components/parameters/packed'}
         - name: from
           in: query
           description: An offset, `first`, `last` or `end`.
@@ -1183,6 +1186,11 @@ components:
       name: numeric
       in: query
       description: Order the numbers in names by their values. The first page reads all names of the directory.
+      schema: {type: boolean}
+    packed:
+      name: packed
+      in: query
+      description: Return the page as binary `application/octet-stream`, which the HTTP reference describes.
       schema: {type: boolean}
     past: {name: past, in: query, description: Add the last hour as `past`., schema: {type: boolean}}
     count:

@@ -2,19 +2,32 @@ import dongting.Condition;
 import dongting.Dongting;
 import dongting.KeyPath;
 import dongting.Message;
+import dongting.Mirror;
 import dongting.Op;
 import dongting.TopicReader;
 import dongting.Value;
 import dongting.Watch;
+import dongting.Worker;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Scanner;
+import java.util.concurrent.Semaphore;
 
 /** The driver of scripts/bench-features for Java. That script describes its lines. */
 public final class Features {
     private static final Value VALUE = Value.of("v".repeat(256));
+    private static final int JOBS = 100;
+    private static final Map<KeyPath, Mirror> MIRRORS = new HashMap<>();
 
     private Features() {
+    }
+
+    private static void publish(Dongting client, KeyPath path, int count) {
+        Message[] batch = new Message[count];
+        Arrays.fill(batch, Message.of(VALUE));
+        client.topic(path).publish(batch);
     }
 
     private static void expect(Value found) {
@@ -47,10 +60,26 @@ public final class Features {
                 }
             };
             case "publish" -> () -> {
-                Message[] batch = new Message[1000];
-                Arrays.fill(batch, Message.of(VALUE));
-                for (int done = 0; done < size; done += batch.length) {
-                    client.topic(path).publish(batch);
+                for (int done = 0; done < size; done += 1000) {
+                    publish(client, path, 1000);
+                }
+            };
+            case "jobs" -> () -> {
+                publish(client, path, JOBS);
+                Semaphore handled = new Semaphore(0);
+                Worker worker = client.topic(path).worker("q").concurrency(1).start(job -> {
+                    expect(job.message().value());
+                    handled.release();
+                });
+                handled.acquireUninterruptibly(JOBS);
+                worker.close();
+            };
+            case "mirror" -> () -> {
+                Mirror mirror = MIRRORS.computeIfAbsent(path, client::mirror);
+                Value text = Value.of("a" + System.nanoTime());
+                client.put(path.child("k0000002"), text);
+                while (!mirror.get(path.child("k0000002")).orElseThrow().value().equals(text)) {
+                    Thread.yield();
                 }
             };
             default -> throw new IllegalArgumentException(work);

@@ -7,12 +7,13 @@
 #include <time.h>
 
 #include "dtkv/client/dt_client_lock_object.h"
+#include "dtkv/client/dt_client_mirror.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_typed.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/client/dt_client_work.h"
 
-enum { VALUE_BYTES = 256, BATCH = 1000, WAIT_MS = 60000 };
+enum { VALUE_BYTES = 256, BATCH = 1000, JOBS = 100, WAIT_MS = 60000 };
 
 typedef struct {
     dt_client_t *client;
@@ -105,16 +106,55 @@ static void s_list (s_task_t *self)
     s_require (count == self->size);
 }
 
-static void s_publish (s_task_t *self)
+static void s_publish_many (s_task_t *self, uint32_t count)
 {
     static dt_message_t messages[BATCH];
-    for (size_t i = 0; i < BATCH; i++) {
+    for (size_t i = 0; i < count; i++) {
         messages[i].value = VALUE;
     }
-    for (uint64_t done = 0, offset; done < self->size; done += BATCH) {
-        s_require (dt_client_publish_many (self->client, dt_text (self->path), messages, BATCH,
-                                           NULL, &offset, NULL) == 0);
+    uint64_t offset;
+    s_require (dt_client_publish_many (self->client, dt_text (self->path), messages, count, NULL,
+                                       &offset, NULL) == 0);
+}
+
+static void s_publish (s_task_t *self)
+{
+    for (uint64_t done = 0; done < self->size; done += BATCH) {
+        s_publish_many (self, BATCH);
     }
+}
+
+static void s_jobs (s_task_t *self)
+{
+    s_publish_many (self, JOBS);
+    const dt_queue_name_t queue = {.topic = dt_text (self->path), .consumer = dt_text ("q")};
+    dt_worker_t *worker = dt_worker_open (self->client, &queue, NULL, NULL);
+    for (int i = 0; i < JOBS; i++) {
+        const dt_job_t *job;
+        s_require (dt_worker_next (worker, &job) == 0 && s_is_value (job->message.value) &&
+                   dt_job_ack (job, NULL, NULL) == 0);
+    }
+    dt_worker_close (&worker);
+}
+
+// The mirror of each of the two sizes stays, so that its start is not measured.
+static void s_mirror (s_task_t *self)
+{
+    static dt_mirror_t *mirrors[2];
+    static uint64_t first_size, count;
+    first_size = first_size ? first_size : self->size;
+    dt_mirror_t **mirror = &mirrors[self->size != first_size];
+    const dt_mirror_options_t options = {.path = dt_text (self->path)};
+    s_require (*mirror || dt_mirror_new (mirror, self->client, &options) == 0);
+    char key[sizeof self->path + 16], text[24];
+    (void) snprintf (key, sizeof key, "%s.k0000002", self->path);
+    (void) snprintf (text, sizeof text, "c%" PRIu64, ++count);
+    s_require (dt_code_is_success (dt_client_put (self->client, dt_text (key), dt_text (text), NULL,
+                                                  &self->result)) &&
+               dt_mirror_wait (*mirror, self->result->index, WAIT_MS) == 0);
+    dt_view_t *view = dt_mirror_view (*mirror);
+    s_require (strcmp (dt_value_text (dt_view_get (view, dt_text ("k0000002"))), text) == 0);
+    dt_view_release (&view);
 }
 
 static void s_read (s_task_t *self)
@@ -133,7 +173,7 @@ static const struct {
 } s_works[] = {
     {"get", s_get},     {"past", s_get},  {"put", s_put},     {"transaction", s_transaction},
     {"typed", s_typed}, {"lock", s_lock}, {"watch", s_watch}, {"publish", s_publish},
-    {"list", s_list},   {"read", s_read}};
+    {"list", s_list},   {"read", s_read}, {"jobs", s_jobs},   {"mirror", s_mirror}};
 
 static double s_now (void)
 {

@@ -5,6 +5,7 @@ import { Buffer } from 'node:buffer';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
+import { setImmediate } from 'node:timers/promises';
 import { connect, op } from '../../../dtkv/client/js/src/index.js';
 
 const VALUE = Buffer.alloc(256, 'v');
@@ -17,6 +18,8 @@ async function expect(items, size) {
   for await (const { value } of items) count += VALUE.equals(value);
   assert.equal(count, size);
 }
+
+const mirrors = {};
 
 const works = {
   get: async ({ path }) => assert(VALUE.equals(await store.get(path))),
@@ -37,6 +40,21 @@ const works = {
   read: ({ path, size }) => expect(store.read(path), size),
   async publish({ path, size }) {
     for (let done = 0; done < size; done += BATCH.length) await store.publishMany(path, BATCH);
+  },
+  async jobs({ path }) {
+    let left = 100;
+    await store.publishMany(path, BATCH.slice(0, left));
+    for await (const job of store.work(path, 'q')) {
+      assert(VALUE.equals(job.value));
+      await job.ack();
+      if (--left === 0) break;
+    }
+  },
+  async mirror({ path }) {
+    const mirror = (mirrors[path] ??= await store.mirror(path));
+    const text = `j${performance.now()}`;
+    await store.put(`${path}.k0000002`, text);
+    while (mirror.get('k0000002') !== text) await setImmediate();
   },
 };
 

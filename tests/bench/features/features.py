@@ -1,19 +1,24 @@
-"""The drivers of scripts/bench-features for Python, HTTP and dtctl. Each has a method for each work that it offers."""
+"""The drivers of scripts/bench-features for Python, HTTP, ZeroMQ and dtctl. Each has a method for each work that it offers."""
 
 from __future__ import annotations
 
 import http.client
+import itertools
 import json
 import subprocess
+import time
 from typing import Any, NamedTuple
 
 import dongting
+import msgpack
+import zmq
 from dongting import If, do
 from lib import check, check_equal
 
 TEXT = "v" * 256
 VALUE = TEXT.encode()
 BATCH = 1000
+JOBS = 100
 
 
 class Task(NamedTuple):
@@ -26,6 +31,7 @@ class Python:
     def __init__(self, store: dongting.Store) -> None:
         self.store = store
         self.watches: dict[str, Any] = {}
+        self.mirrors: dict[str, Any] = {}
 
     def get(self, task: Task) -> None:
         check_equal(self.store.get(task.path), VALUE)
@@ -63,9 +69,30 @@ class Python:
         for _ in range(0, task.size, BATCH):
             self.store.publish_many(task.path, [VALUE] * BATCH)
 
+    def jobs(self, task: Task) -> None:
+        self.store.publish_many(task.path, [VALUE] * JOBS)
+        with self.store.work(task.path, "q") as worker:
+            for job in itertools.islice(worker, JOBS):
+                check_equal(job.value, VALUE)
+                job.ack()
+
+    def mirror(self, task: Task) -> None:
+        if task.path not in self.mirrors:
+            self.mirrors[task.path] = self.store.mirror(task.path)
+        text = f"p{time.monotonic_ns()}"
+        self.store.put(f"{task.path}.k0000002", text)
+        while self.mirrors[task.path].get("k0000002") != text:
+            time.sleep(0)
+
+    def end(self, _task: Task) -> None:
+        for mirror in self.mirrors.values():
+            mirror.close()
+
 
 class Http:
     """With Python's standard library, whose time counts too."""
+
+    shown: object = {"text": TEXT}
 
     def __init__(self, url: str, token: str) -> None:
         self.connection = http.client.HTTPConnection(url.removeprefix("http://"))
@@ -115,7 +142,7 @@ class Http:
         while after is not None:
             query = "values&limit=1000" + (after and f"&after={after}")
             page = self._json(f"keys/{task.path}/?{query}")
-            count += sum(item["value"]["text"] == TEXT for item in page["items"])
+            count += sum(item["value"] == self.shown for item in page["items"])
             after = page["next"]
         check_equal(count, task.size)
 
@@ -123,13 +150,48 @@ class Http:
         offset = 0
         while offset < task.size:
             page = self._json(f"messages/{task.path}?limit=1000&from={offset}")
-            check(all(item["value"]["text"] == TEXT for item in page["items"]), "the values")
+            check(all(item["value"] == self.shown for item in page["items"]), "the values")
             offset = page["next"]
 
     def publish(self, task: Task) -> None:
         for _ in range(0, task.size, BATCH):
             sent = self._json(f"messages/{task.path}", [{"value": TEXT}] * BATCH)
             check_equal(sent["count"], BATCH)
+
+    def jobs(self, task: Task) -> None:
+        self._json(f"messages/{task.path}", [{"value": TEXT}] * JOBS)
+        for _ in range(JOBS):
+            taken = self._json(f"jobs/{task.path}.q", {"do": "take"})
+            (job,) = taken["items"]
+            check_equal(job["value"], self.shown)
+            ack = {"do": "ack", "token": taken["token"], "offset": job["offset"]}
+            self._json(f"jobs/{task.path}.q", ack)
+
+
+class ZeroMq(Http):
+    """The same routes through the simple ZeroMQ interface, in msgpack and without encryption."""
+
+    shown = VALUE
+
+    def __init__(self, endpoint: str) -> None:
+        self.socket = zmq.Context.instance().socket(zmq.REQ)
+        self.socket.connect(endpoint)
+        self.sequence = 0
+
+    def _ask(self, method: str, target: str, body: Any = None) -> Any:
+        path, _, query = target.partition("?")
+        options = dict(each.partition("=")[::2] for each in query.split("&") if each)
+        numbered = {
+            name: options.pop(name, None) for name in ("once", "sequence") if "once" in query
+        }
+        request = {"method": method, "path": path, "options": options, "body": body, **numbered}
+        self.socket.send(msgpack.packb(request))
+        reply = msgpack.unpackb(self.socket.recv())
+        check(reply["status"] < 300, reply)
+        return reply["body"]
+
+    def _json(self, target: str, body: Any = None) -> Any:
+        return self._ask("GET" if body is None else "POST", target, body)
 
 
 class Dtctl:

@@ -395,12 +395,12 @@ export class Store extends WithMethods {
     return page;
   }
 
-  /** @param {Path} path @param {ListOptions} options */
+  /** The pages of a directory. @param {Path} path @param {ListOptions} options */
   async *#children(path, options) {
     const patience = { ms: DESCRIBE_MS };
     for (let page; page?.next !== null;) {
       page = await this.#describedPage(path, options, patience, page);
-      yield* unlessAborted(page.items, options.signal);
+      yield page.items;
     }
   }
 
@@ -424,13 +424,16 @@ export class Store extends WithMethods {
     }
   }
 
-  /** The items of a subtree. @param {Path} path @param {ListOptions} options */
+  /** The pages of a subtree. @param {Path} path @param {ListOptions} options */
   async *#descendants(path, options) {
     for (let /** @type {Page | undefined} */ before; before?.next !== null;) {
       const page = await this.#acrossGroups(path, options, before);
       if (!page && before) throw new DongtingError(codes.COMPACTED, CHANGED);
-      if (!page) return yield* this.#subtree(path, options);
-      yield* unlessAborted(page.items, options.signal);
+      if (!page) {
+        for await (const item of this.#subtree(path, options)) yield [item];
+        return;
+      }
+      yield page.items;
       before = page;
     }
   }
@@ -466,12 +469,14 @@ export class Store extends WithMethods {
     const { types = true } = options;
     let { limit: left = Infinity } = options;
     if (left === 0) return;
-    for await (const item of options.recursive
+    for await (const items of options.recursive
       ? this.#descendants(path, options)
       : this.#children(path, options)) {
-      if (!types && isTypesKey(item.name)) continue;
-      yield item;
-      if (--left === 0) return;
+      for (const item of unlessAborted(items, options.signal)) {
+        if (!types && isTypesKey(item.name)) continue;
+        yield item;
+        if (--left === 0) return;
+      }
     }
   }
 

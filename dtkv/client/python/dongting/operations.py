@@ -432,11 +432,17 @@ def to_node(path: Text, node: Sequence[Any]) -> Node:
     return Node(to_text(path), node[0], None if value is None else to_value(value), *meta[:10])
 
 
-def _listed(node: Node) -> Node:
+def _listed(prefix: bytes, items: Sequence[Sequence[Any]]) -> List[Node]:
     """To an application, a mount point is a directory. With the group 0, its subtree has left."""
-    if not node.flags & NODE_MOUNT or node.value == b"0":
-        return node
-    return node._replace(flags=node.flags | NODE_DIRECTORY, value=None)
+    nodes, new, no_meta = [], tuple.__new__, (0,) * 10
+    for item in items:  # This takes a third of the time that `to_node` would.
+        flags, value, *rest = item[1] if len(item) > 1 and item[1] else (0, None)
+        if flags & NODE_MOUNT and value != b"0":
+            flags, value = flags | NODE_DIRECTORY, None
+        path = (prefix + item[0]).decode("utf-8", "surrogateescape")
+        meta = (*rest[0], *no_meta)[:10] if rest and rest[0] else no_meta
+        nodes.append(new(Node, (path, flags, value) + meta))
+    return nodes
 
 
 def _parent(path: bytes) -> bytes:
@@ -521,11 +527,7 @@ def page(
     index = None if at is None else to_moment("at", at)
 
     def read(reply: Reply) -> Page:
-        nodes = [
-            to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
-            for item in reply.body[0]
-        ]
-        return Page([*map(_listed, nodes)], reply.body[1], index or reply.at)
+        return Page(_listed(prefix, reply.body[0]), reply.body[1], index or reply.at)
 
     flags |= REVERSE * to_flag("reverse", reverse)
     operation, body = _listing(key, flags, within, at, limit, after)

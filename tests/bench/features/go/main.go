@@ -23,6 +23,8 @@ type task struct {
 var (
 	ctx   = context.Background()
 	value = bytes.Repeat([]byte("v"), 256)
+
+	mirrors = map[dongting.Path]*dongting.Mirror{}
 )
 
 func must[T any](result T, err error) T {
@@ -74,14 +76,48 @@ var works = map[string]func(*task){
 		}
 	},
 	"publish": func(t *task) {
-		batch := make([]dongting.Message, 1000)
-		for i := range batch {
-			batch[i].Value = value
-		}
-		for done := int64(0); done < t.size; done += int64(len(batch)) {
-			must(t.Publish(ctx, t.path, batch...))
+		for done := int64(0); done < t.size; done += 1000 {
+			t.publish(1000)
 		}
 	},
+	"jobs": func(t *task) {
+		left := 100
+		t.publish(left)
+		working, stop := context.WithCancel(ctx)
+		defer stop()
+		_ = t.Work(working, t.path, "q", dongting.WorkOptions{Concurrency: 1}, func(_ context.Context, job *dongting.Job) error {
+			expect(job.Value)
+			if left--; left == 0 {
+				stop()
+			}
+			return nil
+		})
+		if left != 0 {
+			log.Fatal("the worker has stopped early")
+		}
+	},
+	"mirror": func(t *task) {
+		if mirrors[t.path] == nil {
+			mirrors[t.path] = must(t.Mirror(ctx, t.path))
+		}
+		key, text := t.path.Child("k0000002"), time.Now().String()
+		check(t.Put(ctx, key, []byte(text)))
+		for {
+			changed := mirrors[t.path].Changed()
+			if item, _ := mirrors[t.path].Get(key); string(item.Value) == text {
+				return
+			}
+			<-changed
+		}
+	},
+}
+
+func (t *task) publish(count int) {
+	batch := make([]dongting.Message, count)
+	for i := range batch {
+		batch[i].Value = value
+	}
+	must(t.Publish(ctx, t.path, batch...))
 }
 
 func main() {

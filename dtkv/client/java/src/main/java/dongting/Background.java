@@ -3,12 +3,12 @@ package dongting;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
 /** The threads that all clients share, and the things that one client must stop when it is closed. */
 final class Background {
-    static final Executor THREADS = Executors.newCachedThreadPool(task -> {
+    static final ExecutorService THREADS = Executors.newCachedThreadPool(task -> {
         Thread thread = new Thread(task, "dongting");
         thread.setDaemon(true);
         return thread;

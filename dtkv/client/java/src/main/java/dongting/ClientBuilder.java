@@ -19,7 +19,8 @@ import javax.net.ssl.TrustManagerFactory;
 /** The options of a client. */
 public final class ClientBuilder {
     private final List<String> urls;
-    private final HttpClient.Builder http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
+    private final HttpClient.Builder http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
+            .executor(Runnable::run); // Reading a response never blocks, so it needs no further thread.
     private Duration timeout = Duration.ofSeconds(30);
     private Supplier<String> token = () -> null;
     private KeyPath markers;

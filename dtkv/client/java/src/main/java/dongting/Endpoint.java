@@ -6,7 +6,6 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 
@@ -27,9 +26,9 @@ final class Endpoint {
     }
 
     /** Gives up if the node is silent for three times the patience, at the deadline, or once the client is closed. */
-    HttpResponse<String> send(Request request, String token, Duration patience, Deadline deadline, Future<?> closed)
+    HttpResponse<byte[]> send(Request request, String token, Duration patience, Deadline deadline, Future<?> closed)
             throws IOException, InterruptedException {
-        CompletableFuture<HttpResponse<String>> response = start(request, token, patience);
+        Future<HttpResponse<byte[]>> response = start(request, token, patience);
         try {
             int silentPeriods = 0;
             long heardBefore = heardAt;
@@ -43,7 +42,9 @@ final class Endpoint {
             }
             return response.get();
         } catch (ExecutionException failure) {
-            throw failure.getCause() instanceof IOException cause ? cause : new IOException(failure.getCause());
+            // HttpClient.send wraps an exception in another of the same kind.
+            Throwable cause = failure.getCause().getCause() instanceof IOException inner ? inner : failure.getCause();
+            throw cause instanceof IOException broken ? broken : new IOException(cause);
         } finally {
             response.cancel(true); // This closes the connection of a request that is given up.
         }
@@ -56,7 +57,7 @@ final class Endpoint {
         }
     }
 
-    private CompletableFuture<HttpResponse<String>> start(Request request, String token, Duration patience) {
+    private Future<HttpResponse<byte[]>> start(Request request, String token, Duration patience) {
         Duration upload = Duration.ofMillis(request.body().length / SLOWEST_BYTES_PER_MS);
         HttpRequest.Builder builder = HttpRequest.newBuilder(URI.create(url + "/v1/" + request.target()))
                 .method(request.method(), HttpRequest.BodyPublishers.ofByteArray(request.body()))
@@ -65,10 +66,11 @@ final class Endpoint {
         if (token != null) {
             builder.header("Authorization", "Bearer " + token);
         }
-        return http.sendAsync(builder.build(), head -> {
+        // With up to two processors, sendAsync would start a new thread for each response.
+        return Background.THREADS.submit(() -> http.send(builder.build(), head -> {
             heardAt = System.nanoTime();
-            return HttpResponse.BodyHandlers.ofString().apply(head);
-        });
+            return HttpResponse.BodyHandlers.ofByteArray().apply(head);
+        }));
     }
 
     @Override

@@ -59,6 +59,11 @@ public final class KeyPath {
         return new KeyPath(String.join("/", Arrays.stream(bytes.split("/")).map(s -> encode(decode(s))).toList()));
     }
 
+    /** Appends names as the store spells them: escaped, and joined by dots. */
+    KeyPath below(byte[] dotted) {
+        return new KeyPath(directoryUrl() + encode(new String(dotted, ISO_8859_1)).replace('.', '/'));
+    }
+
     String url() {
         if (url.isEmpty()) {
             throw new IllegalArgumentException("this call needs a path with at least one name, not the root");

@@ -1,6 +1,7 @@
 package dongting;
 
 import com.google.gson.JsonObject;
+import java.util.ArrayList;
 import java.util.List;
 
 /** A message of a topic. Its value and its key may be null. */
@@ -29,6 +30,16 @@ public record Message(Value value, Value key, List<Header> headers) {
         return new Message(value, Value.of(text), headers);
     }
 
+    static Message unpack(Packed page) {
+        Value key = page.value();
+        Value value = page.value();
+        List<Header> headers = new ArrayList<>();
+        for (long left = page.number(); left > 0; left--) {
+            headers.add(new Header(page.value(), page.value()));
+        }
+        return new Message(value, key, headers);
+    }
+
     static Message fromJson(JsonObject json) {
         List<Header> headers = Json.list(json, "headers",
                 header -> new Header(Value.fromJson(header.get("name")), Value.fromJson(header.get("value"))));
@@ -36,6 +47,9 @@ public record Message(Value value, Value key, List<Header> headers) {
     }
 
     JsonObject toJson() {
+        if (key == null && headers.isEmpty()) {
+            return Json.object("value", value);
+        }
         return Json.object("value", value, "key", key, "headers",
                 headers.stream().map(header -> Json.object("name", header.name, "value", header.value)).toList());
     }

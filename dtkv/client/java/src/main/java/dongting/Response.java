@@ -1,15 +1,25 @@
 package dongting;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import java.net.http.HttpResponse;
 
 /** A node's answer. A sealed error means that no copy of a numbered request has taken effect, or ever will. */
-record Response(int status, String body, boolean isSealed, boolean isFirstAttempt) {
-    static Response of(HttpResponse<String> http, boolean isFirstAttempt) {
+record Response(int status, byte[] bytes, boolean isSealed, boolean isFirstAttempt) {
+    static Response of(HttpResponse<byte[]> http, boolean isFirstAttempt) {
         boolean isSealed = http.headers().firstValue("Dongting-Sealed").isPresent();
         return new Response(http.statusCode(), http.body(), isSealed, isFirstAttempt);
+    }
+
+    String body() {
+        return new String(bytes, UTF_8);
+    }
+
+    Packed packed() {
+        return new Packed(check().bytes);
     }
 
     boolean isOk() {
@@ -28,12 +38,12 @@ record Response(int status, String body, boolean isSealed, boolean isFirstAttemp
     }
 
     JsonObject json() {
-        return check().body.isEmpty() ? new JsonObject() : JsonParser.parseString(body).getAsJsonObject();
+        return check().bytes.length == 0 ? new JsonObject() : JsonParser.parseString(body()).getAsJsonObject();
     }
 
     JsonObject error() {
         try {
-            if (JsonParser.parseString(body) instanceof JsonObject object && object.has("outcome")) {
+            if (JsonParser.parseString(body()) instanceof JsonObject object && object.has("outcome")) {
                 return object;
             }
         } catch (JsonParseException notFromANode) {

@@ -11,9 +11,8 @@ import java.util.Queue;
 public final class TopicReader {
     /** A message with its offset and the time of its publication. */
     public record Entry(long offset, Instant time, Message message) {
-        static Entry fromJson(JsonObject json) {
-            return new Entry(Json.number(json, "offset"), Instant.ofEpochMilli(Json.number(json, "time_ms")),
-                    Message.fromJson(json));
+        static Entry unpack(Packed page) {
+            return new Entry(page.number(), Instant.ofEpochMilli(page.number()), Message.unpack(page));
         }
     }
 
@@ -69,13 +68,16 @@ public final class TopicReader {
     }
 
     private Response fetch(String parameter, Object start, Duration hold, Deadline wait) {
-        Response response = client.transport.sendWithin(Request.get("messages/" + topic.url()).with(parameter, start)
-                .with("topic_id", topicId).with("wait_ms", hold.toMillis()).holding(hold), wait);
+        Request read = Request.get("messages/" + topic.url() + "?packed&limit=1000").with(parameter, start)
+                .with("topic_id", topicId).with("wait_ms", hold.toMillis()).holding(hold);
+        Response response = client.transport.sendWithin(read, wait);
         if (response.isOk()) {
-            JsonObject page = response.json();
-            topicId = Json.text(page, "topic_id");
-            nextFetch = Json.number(page, "next");
-            fetched.addAll(Json.list(page, "items", Entry::fromJson));
+            Packed page = response.packed();
+            topicId = Json.text(page.head(), "topic_id");
+            nextFetch = Json.number(page.head(), "next");
+            while (page.hasMore()) {
+                fetched.add(Entry.unpack(page));
+            }
         } else if (response.is("TRIMMED")) {
             JsonObject gap = response.error();
             topicId = Json.text(gap, "topic_id");

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import com.google.gson.JsonPrimitive;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.Objects;
@@ -49,6 +50,10 @@ public final class Value {
         return Mapper.GSON.fromJson(text(), type);
     }
 
+    static Value owning(byte[] bytes) {
+        return bytes == null ? null : new Value(bytes);
+    }
+
     static Value fromJson(JsonElement json) {
         if (!(json instanceof JsonObject object)) {
             return null;
@@ -63,7 +68,7 @@ public final class Value {
                 return Json.object("base64", Base64.getEncoder().encodeToString(bytes));
             }
         }
-        return Json.object("text", text());
+        return new JsonPrimitive(text());
     }
 
     @Override

@@ -42,7 +42,7 @@ public class View {
     }
 
     private List<Item> pages(KeyPath directory, String query) {
-        Request request = Request.get("keys/" + directory.directoryUrl() + query);
+        Request request = Request.get("keys/" + directory.directoryUrl() + query + "&packed&limit=10000");
         List<Item> items = new ArrayList<>();
         String next = null;
         int attempt = 1;
@@ -56,9 +56,11 @@ public class View {
             if (response.is("PARENT_NOT_DIR")) {
                 throw new DongtingException("PARENT_NOT_DIR", "cannot list " + directory + ": it is not a directory");
             }
-            var page = response.json();
-            items.addAll(Json.list(page, "items", Item::fromJson));
-            next = Json.text(page, "next");
+            Packed page = response.packed();
+            while (page.hasMore()) {
+                items.add(Item.unpack(directory, page));
+            }
+            next = Json.text(page.head(), "next");
             if (next == null) {
                 return List.copyOf(items);
             }
