@@ -127,7 +127,7 @@ class Http:
     def transaction(self, task: Task) -> None:
         then = [{"do": "increment", "path": task.path}]
         self.sequence += 1
-        number = f"once=once/bench/http&sequence={self.sequence}"
+        number = f"once=once/bench/{type(self).__name__}&sequence={self.sequence}"
         self._json(
             f"transaction?{number}", {"if": [{"path": task.path, "exists": True}], "then": then}
         )
