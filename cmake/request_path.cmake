@@ -14,7 +14,7 @@ set (request_path
     dtkv/core/tree/dtkv_digest.c dtkv/core/tree/dtkv_history.c dtkv/core/tree/dtkv_history_dates.c
     dtkv/core/tree/dtkv_node.c dtkv/core/tree/dtkv_pack.c dtkv/core/tree/dtkv_path.c dtkv/core/tree/dtkv_recording.c
     dtkv/core/tree/dtkv_tree.c dtkv/core/tree/dtkv_tree_digest.c
-    dtkv/machine/dtkv_machine.c dtkv/machine/machine_removals.c dtkv/machine/machine_warnings.c dtkv/machine/rules_board.c)
+    dtkv/core/machine/dtkv_machine.c dtkv/core/machine/machine_removals.c dtkv/core/machine/machine_warnings.c dtkv/core/machine/rules_board.c)
 
 # So is the engine. The compiler then sees that it has no tree, and drops the code for one.
 list (APPEND request_path dtkv/node/engine/engine_tables.c)

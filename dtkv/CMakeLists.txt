@@ -10,12 +10,12 @@ foreach (part IN LISTS parts)
 endforeach ()
 
 # The store as a state machine of raft. The replay of a backup's log needs only the first part.
-dt_library (dt_dtkv_config SOURCES machine/dtkv_config.c LINK dt_dtkv_core dt_raft_core)
+dt_library (dt_dtkv_config SOURCES core/machine/dtkv_config.c LINK dt_dtkv_core dt_raft_core)
 dt_library (dt_dtkv
-    SOURCES machine/dtkv_machine.c machine/rules_board.c machine/session_machine.c machine/session_machine_snapshot.c
-            machine/machine_history.c machine/machine_past.c machine/machine_removals.c machine/machine_warnings.c machine/rules_edition.c machine/rules_transfer.c
-            machine/session_machine_disk.c
-            machine/watch_feed.c machine/watch_memory.c
+    SOURCES core/machine/dtkv_machine.c core/machine/rules_board.c core/machine/session_machine.c core/machine/session_machine_snapshot.c
+            core/machine/machine_history.c core/machine/machine_past.c core/machine/machine_removals.c core/machine/machine_warnings.c core/machine/rules_edition.c core/machine/rules_transfer.c
+            core/machine/session_machine_disk.c
+            core/machine/watch_feed.c core/machine/watch_memory.c
     LINK dt_dtkv_config dt_dtkv_core dt_raft dt_protocol)
 
 # A node, and what applications see of it.

@@ -13,8 +13,8 @@ LIST = "dtkv/node/engine/includes.txt"
 FILES = (
     "dtkv/node/*.[ch]",
     "dtkv/node/engine/*.[ch]",
-    "dtkv/machine/session_*.[ch]",
-    "dtkv/machine/rules_*.[ch]",
+    "dtkv/core/machine/session_*.[ch]",
+    "dtkv/core/machine/rules_*.[ch]",
 )
 
 INCLUDE = re.compile(r'\s*#\s*include\s*[<"](dtkv/[^>"]+)')

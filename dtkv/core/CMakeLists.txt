@@ -1,3 +1,4 @@
 # The pure store: no clock, no sockets, no files, no chance. A new operation is a new file, and no line here.
 file (GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
+list (FILTER sources EXCLUDE REGEX "/core/machine/[^/]*$") # It is not pure.
 dt_library (dt_dtkv_core SOURCES ${sources} LINK dt_storage_topic dt_base dt_protocol)

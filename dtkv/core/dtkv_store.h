@@ -53,7 +53,7 @@ typedef struct dtkv_store_options {
     struct dtkv_focus *focus; // Borrowed, for a replay of the past (dtkv_focus.h); otherwise NULL.
     uint64_t history_saved_above; // A history with a higher limit is saved with snapshots. 0: none is.
     dtkv_command_fn *command; // NULL: it is a tree. Else only the sessions are used, and writes
-                              // that they admit are the command's (dtkv/machine/session_machine.h)
+                              // that they admit are the command's (dtkv/core/machine/session_machine.h)
     void *command_argument;
     uint32_t group_id;        // by which rules name a command (`write group:103`), and moves a tree
     struct dtkv_audit *audit; // borrowed: hears what entries did (dtkv_audit.h); NULL: nobody does

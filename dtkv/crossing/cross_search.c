@@ -5,7 +5,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/crossing/cross_orphans.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/node/raft_node_inspect.h"
 
 typedef struct {

@@ -11,7 +11,7 @@
 #ifndef HOME_GUARD_H
 #define HOME_GUARD_H
 
-#include "dtkv/machine/rules_board.h"
+#include "dtkv/core/machine/rules_board.h"
 #include "dtkv/reconciler/cluster_actor.h"
 
 typedef struct home_guard home_guard_t;

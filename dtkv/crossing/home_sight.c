@@ -6,7 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/crossing/home_internal.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -8,7 +8,7 @@
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/crossing/cross_pause.h"
 #include "dtkv/crossing/migrator_internal.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_operation.h"

@@ -7,7 +7,7 @@
 
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/crossing/migrator_internal.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_code.h"

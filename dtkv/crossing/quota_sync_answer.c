@@ -4,7 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/crossing/quota_sync_internal.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 

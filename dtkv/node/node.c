@@ -16,7 +16,7 @@
 #include "base/dt_resources_posix.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
-#include "dtkv/machine/watch_memory.h"
+#include "dtkv/core/machine/watch_memory.h"
 #include "dtkv/node/node_factory.h"
 #include "dtkv/node/node_fit.h"
 #include "dtkv/node/node_fork.h"

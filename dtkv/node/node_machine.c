@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/machine/dtkv_config.h"
-#include "dtkv/machine/session_machine.h"
+#include "dtkv/core/machine/dtkv_config.h"
+#include "dtkv/core/machine/session_machine.h"
 #include "dtkv/node/node_store.h"
 #include "raft/machine/raft_machine_calls.h"
 #include "raft/machine/raft_machine_lack.h"

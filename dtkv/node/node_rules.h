@@ -3,7 +3,7 @@
 #ifndef NODE_RULES_H
 #define NODE_RULES_H
 
-#include "dtkv/machine/rules_board.h"
+#include "dtkv/core/machine/rules_board.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_ports.h"
 #include "dtkv/node/node_shares.h"

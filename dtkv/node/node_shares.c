@@ -5,7 +5,7 @@
 
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/machine/watch_memory.h"
+#include "dtkv/core/machine/watch_memory.h"
 #include "transport/protocol/msgpack_writer.h"
 
 struct node_shares {

@@ -10,7 +10,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "dtkv/machine/rules_edition.h"
+#include "dtkv/core/machine/rules_edition.h"
 #include "dtkv/reconciler/cluster_actor.h"
 #include "dtkv/reconciler/cluster_founding.h"
 #include "dtkv/reconciler/cluster_report.h"

@@ -8,7 +8,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_admin.h"

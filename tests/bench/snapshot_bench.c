@@ -23,7 +23,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/tree/dtkv_result.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/snapshot/raft_snapshot_actor.h"
 #include "storage/vfs/vfs_uring.h"
 #include "transport/peer/peer_message.h"

@@ -8,7 +8,7 @@
 #include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/modules/versions/dtkv_splices.h"
-#include "dtkv/machine/machine_removals.h"
+#include "dtkv/core/machine/machine_removals.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

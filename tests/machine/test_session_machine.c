@@ -8,7 +8,7 @@
 #include "base/dt_error.h"
 #include "base/dt_random.h"
 #include "dtkv/core/tree/dtkv_result.h"
-#include "dtkv/machine/session_machine.h"
+#include "dtkv/core/machine/session_machine.h"
 #include "tests/machine/tally.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_cursor.h"

@@ -35,7 +35,7 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
             "storage",
             "raft/core",
             "dtkv/core",
-            "dtkv/machine",
+            "dtkv/core/machine",
             "dtkv/cluster",
             "dtkv/backup",
             "dtkv/service",

@@ -9,8 +9,8 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/machine/dtkv_config.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_config.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "tests/dtkv/kv_model.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -9,7 +9,7 @@
 #include "base/dt_random.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/tree/dtkv_tree.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/core/raft_config.h"
 #include "tests/sim/sim_fingerprint.h"
 #include "tests/sim/sim_generator.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
-#include "dtkv/machine/session_machine.h"
+#include "dtkv/core/machine/session_machine.h"
 #include "dtkv/node/node_store.h"
 #include "dtkv/node/restore/node_restore.h"
 

@@ -13,7 +13,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_file.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/node/restore/node_backup_messages.h"
 #include "dtkv/node/node_machine.h"
 #include "raft/core/raft_core.h"

@@ -9,7 +9,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "storage/node/data_dir.h"
 #include "storage/topic/topic_check.h"
 #include "storage/topic/topic_file.h"

@@ -22,7 +22,7 @@
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/tree/dtkv_tree.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/restore/node_backup.h"
 #include "dtkv/node/restore/node_backup_messages.h"

@@ -8,7 +8,7 @@
 #include "base/dt_env_muted.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/record_file.h"
 #include "storage/vfs/vfs_posix.h"

@@ -8,7 +8,7 @@
 #include "dtkv/crossing/home_guard.h"
 #include "dtkv/crossing/migrator.h"
 #include "dtkv/crossing/quota_sync.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/node/audit/node_acts.h"
 #include "dtkv/node/store/node_tree.h"
 #include "storage/node/hidden_groups.h"

@@ -5,10 +5,10 @@
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/ops/dtkv_work.h"
 #include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/machine/dtkv_machine.h"
-#include "dtkv/machine/machine_past.h"
-#include "dtkv/machine/machine_removals.h"
-#include "dtkv/machine/session_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
+#include "dtkv/core/machine/machine_past.h"
+#include "dtkv/core/machine/machine_removals.h"
+#include "dtkv/core/machine/session_machine.h"
 #include "dtkv/node/zones/node_zones.h"
 
 enum { WATCH_STREAMS_MAX = 10000 }; // of a group

@@ -1,4 +1,4 @@
-#include "dtkv/machine/machine_removals.h"
+#include "dtkv/core/machine/machine_removals.h"
 
 #include "base/dt_error.h"
 #include "base/dt_hash.h"

@@ -1,4 +1,4 @@
-#include "dtkv/machine/dtkv_config.h"
+#include "dtkv/core/machine/dtkv_config.h"
 
 #include <stdlib.h>
 

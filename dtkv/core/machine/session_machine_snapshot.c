@@ -16,7 +16,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/machine/session_machine_private.h"
+#include "dtkv/core/machine/session_machine_private.h"
 #include "storage/storage_bytes.h"
 
 typedef enum {

@@ -1,4 +1,4 @@
-#include "dtkv/machine/watch_memory.h"
+#include "dtkv/core/machine/watch_memory.h"
 
 #include <pthread.h>
 #include <stdlib.h>

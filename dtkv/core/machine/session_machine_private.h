@@ -4,8 +4,8 @@
 #define SESSION_MACHINE_PRIVATE_H
 
 #include "dtkv/core/dtkv_snapshot.h"
-#include "dtkv/machine/rules_board.h"
-#include "dtkv/machine/session_machine.h"
+#include "dtkv/core/machine/rules_board.h"
+#include "dtkv/core/machine/session_machine.h"
 
 // Where a restore stands.
 typedef struct {

@@ -1,4 +1,4 @@
-#include "dtkv/machine/machine_history.h"
+#include "dtkv/core/machine/machine_history.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
-#include "dtkv/machine/machine_past.h"
+#include "dtkv/core/machine/machine_past.h"
 
 #include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 
 enum { HISTORY_BYTES_MAX = 1024 * 1024 * 1024 }; // Of a replay.
 

@@ -1,4 +1,4 @@
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -20,13 +20,13 @@
 #include "dtkv/core/ops/dtkv_refusal.h"
 #include "dtkv/core/ops/dtkv_review.h"
 #include "dtkv/core/ops/dtkv_room.h"
-#include "dtkv/machine/dtkv_config.h"
-#include "dtkv/machine/machine_history.h"
-#include "dtkv/machine/machine_past.h"
-#include "dtkv/machine/machine_removals.h"
-#include "dtkv/machine/machine_warnings.h"
-#include "dtkv/machine/session_machine.h"
-#include "dtkv/machine/watch_feed.h"
+#include "dtkv/core/machine/dtkv_config.h"
+#include "dtkv/core/machine/machine_history.h"
+#include "dtkv/core/machine/machine_past.h"
+#include "dtkv/core/machine/machine_removals.h"
+#include "dtkv/core/machine/machine_warnings.h"
+#include "dtkv/core/machine/session_machine.h"
+#include "dtkv/core/machine/watch_feed.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/dt_env.h"
 #include "dtkv/core/dtkv_store.h"
-#include "dtkv/machine/rules_board.h"
+#include "dtkv/core/machine/rules_board.h"
 #include "raft/machine/dt_machine_disk.h"
 #include "raft/machine/raft_disk.h"
 #include "storage/snapshot/snapshot_check.h"

@@ -1,4 +1,4 @@
-#include "dtkv/machine/watch_feed.h"
+#include "dtkv/core/machine/watch_feed.h"
 
 #include <stdlib.h>
 

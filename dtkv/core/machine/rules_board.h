@@ -23,7 +23,7 @@
 #ifndef RULES_BOARD_H
 #define RULES_BOARD_H
 
-#include "dtkv/machine/rules_edition.h"
+#include "dtkv/core/machine/rules_edition.h"
 #include "transport/net/net_guard.h"
 
 typedef struct rules_board rules_board_t;

@@ -1,4 +1,4 @@
-#include "dtkv/machine/rules_edition.h"
+#include "dtkv/core/machine/rules_edition.h"
 
 #include <stdlib.h>
 

@@ -14,7 +14,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/machine/session_machine_private.h"
+#include "dtkv/core/machine/session_machine_private.h"
 #include "storage/node/machine_files.h"
 #include "storage/storage_bytes.h"
 

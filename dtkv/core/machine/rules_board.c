@@ -1,4 +1,4 @@
-#include "dtkv/machine/rules_board.h"
+#include "dtkv/core/machine/rules_board.h"
 
 #include <stdlib.h>
 
@@ -8,7 +8,7 @@
 #include "base/dt_planted.h"
 #include "base/dt_sorted.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/machine/rules_board_private.h"
+#include "dtkv/core/machine/rules_board_private.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define EDITION (UINT64_C (1) << 63) // no tree counts so many changes of its rules

@@ -1,4 +1,4 @@
-#include "dtkv/machine/machine_warnings.h"
+#include "dtkv/core/machine/machine_warnings.h"
 
 #include <inttypes.h>
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/machine/rules_board_private.h"
+#include "dtkv/core/machine/rules_board_private.h"
 #include "raft/machine/raft_pacer.h"
 #include "transport/protocol/msgpack_writer.h"
 

@@ -5,7 +5,7 @@
 
 #include <pthread.h>
 
-#include "dtkv/machine/rules_board.h"
+#include "dtkv/core/machine/rules_board.h"
 
 enum { RULES_ANSWERED_MAX = 32 };
 

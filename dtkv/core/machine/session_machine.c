@@ -1,4 +1,4 @@
-#include "dtkv/machine/session_machine.h"
+#include "dtkv/core/machine/session_machine.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,8 +8,8 @@
 #include "base/dt_hash.h"
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
-#include "dtkv/machine/dtkv_config.h"
-#include "dtkv/machine/session_machine_private.h"
+#include "dtkv/core/machine/dtkv_config.h"
+#include "dtkv/core/machine/session_machine_private.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_command.h"
