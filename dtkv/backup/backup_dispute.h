@@ -14,7 +14,7 @@
 #ifndef BACKUP_DISPUTE_H
 #define BACKUP_DISPUTE_H
 
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 
 // A revival raises the indexes of a group by at least this much, and a restore its log positions.

@@ -16,7 +16,7 @@
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_spool.h"
 #include "dtkv/backup/backup_trees.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "storage/topic/topic_check.h"

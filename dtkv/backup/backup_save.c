@@ -33,7 +33,7 @@
 #include "dtkv/backup/backup_queue.h"
 #include "dtkv/backup/backup_replace.h"
 #include "dtkv/backup/backup_trees.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 
 enum { ROUNDS_MAX = 8, ROUND_PAUSE_MS = 50 };
 

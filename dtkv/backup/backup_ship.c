@@ -13,7 +13,7 @@
 #include "base/dt_sorted.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_fetch.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "raft/core/raft_types.h"
 #include "storage/log/log_entry.h"
 

@@ -10,7 +10,7 @@
 #define BACKUP_SOURCE_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "transport/protocol/protocol_holds.h"
 
 // A reason for people, such as "the node has no leader".

@@ -10,7 +10,7 @@
 #include "base/dt_error.h"
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_rejoin.h"
+#include "dtkv/cluster/catalog/cluster_rejoin.h"
 #include "dtkv/dtd/dtd_http.h"
 #include "dtkv/dtd/dtd_notify.h"
 #include "dtkv/node/node_keys.h"

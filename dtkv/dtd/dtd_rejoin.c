@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_rejoin.h"
+#include "dtkv/cluster/catalog/cluster_rejoin.h"
 #include "dtkv/dtd/dtd_census.h"
 #include "dtkv/node/node_seed.h"
 #include "storage/node/data_dir.h"

@@ -11,8 +11,8 @@
 #ifndef CLUSTER_ACTOR_H
 #define CLUSTER_ACTOR_H
 
-#include "dtkv/cluster/cluster_catalog.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "raft/node/raft_node.h"
 
 typedef struct cluster_actor cluster_actor_t;

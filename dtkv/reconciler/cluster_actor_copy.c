@@ -6,7 +6,7 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/cluster/cluster_rejoin.h"
+#include "dtkv/cluster/catalog/cluster_rejoin.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "storage/node/record_file.h"
 

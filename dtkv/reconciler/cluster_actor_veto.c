@@ -5,7 +5,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
-#include "dtkv/cluster/cluster_guard.h"
+#include "dtkv/cluster/catalog/cluster_guard.h"
 #include "dtkv/reconciler/cluster_actor_internal.h"
 #include "dtkv/reconciler/cluster_removal.h"
 #include "transport/protocol/msgpack_writer.h"

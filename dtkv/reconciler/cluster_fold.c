@@ -8,7 +8,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "dtkv/reconciler/cluster_trust.h"
 
 // One node's word on a group.

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "transport/protocol/protocol_admin.h"
 
 static void s_stamp (msgpack_codec_t codec, cluster_stamp_t *self)

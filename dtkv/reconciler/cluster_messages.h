@@ -22,7 +22,7 @@
 #ifndef CLUSTER_MESSAGES_H
 #define CLUSTER_MESSAGES_H
 
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/reconciler/cluster_trust.h"
 #include "transport/protocol/msgpack_codec.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_wire_parts.h"
+#include "dtkv/cluster/catalog/cluster_wire_parts.h"
 
 enum { INTRODUCED_REPLICAS_MAX = 64 };
 

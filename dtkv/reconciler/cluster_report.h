@@ -14,7 +14,7 @@
 #ifndef CLUSTER_REPORT_H
 #define CLUSTER_REPORT_H
 
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "transport/protocol/msgpack_codec.h"
 

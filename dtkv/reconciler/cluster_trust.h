@@ -3,7 +3,7 @@
 #ifndef CLUSTER_TRUST_H
 #define CLUSTER_TRUST_H
 
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 
 // Names one state of one catalog. All zero means that there is no catalog.
 typedef struct {

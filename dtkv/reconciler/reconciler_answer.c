@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_operation.h"

@@ -9,7 +9,7 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_env.h"
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 
 // A request of the client protocol, which a node carries out as if its administrator had sent it.
 typedef struct {

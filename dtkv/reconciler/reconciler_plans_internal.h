@@ -12,7 +12,7 @@
 #define RECONCILER_PLANS_INTERNAL_H
 
 #include "actors/fiber/fiber.h"
-#include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/cluster/catalog/cluster_planner.h"
 #include "dtkv/reconciler/reconciler_step.h"
 
 #define RECONCILER_MS(ms) (INT64_C (1000000) * (ms))

@@ -9,7 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_calendar.h"
 #include "base/dt_planted.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "dtkv/reconciler/reconciler_plans_internal.h"
 
 // Most waits are over sooner than this, and are not worth a write to the catalog.

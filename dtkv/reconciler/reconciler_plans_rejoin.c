@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "dtkv/cluster/cluster_rejoin.h"
+#include "dtkv/cluster/catalog/cluster_rejoin.h"
 #include "dtkv/reconciler/reconciler_plans_internal.h"
 
 enum {

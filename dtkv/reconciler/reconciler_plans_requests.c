@@ -5,7 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/reconciler/reconciler_plans_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "dtkv/reconciler/reconciler.h"
 
 #define RETRY_NS      CLUSTER_MS (200)

@@ -7,8 +7,8 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/cluster/cluster_lineage.h"
-#include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_planner.h"
 #include "dtkv/reconciler/reconciler_step_rules.h"
 
 #define POLL_MIN_NS INT64_C (10000000)

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cluster/cluster_wire_parts.h"
+#include "dtkv/cluster/catalog/cluster_wire_parts.h"
 #include "transport/protocol/protocol_admin.h"
 
 enum { SKIP_DEPTH = 6 };

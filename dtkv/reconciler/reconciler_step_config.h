@@ -5,7 +5,7 @@
 #define RECONCILER_STEP_CONFIG_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 
 typedef struct {
     uint32_t id;

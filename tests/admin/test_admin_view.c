@@ -3,7 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -10,8 +10,8 @@
 #include <time.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cluster/cluster_health.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "tests/cluster/made_cluster.h"
 
 enum { RUNS = 3, FIRST_STEPS = 64 };

@@ -4,8 +4,8 @@
 // A record that is refused must change nothing. Only the private form may have the rules' content.
 
 #include "base/dt_assert.h"
-#include "dtkv/cluster/cluster_health.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "tests/cluster/made_cluster.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

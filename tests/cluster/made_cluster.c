@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 
 cluster_node_t *made_node (cluster_catalog_t *catalog, uint32_t id, const char *zone)
 {

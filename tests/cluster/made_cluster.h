@@ -4,7 +4,7 @@
 #define MADE_CLUSTER_H
 
 #include "base/dt_random.h"
-#include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/cluster/catalog/cluster_planner.h"
 
 #define MIB (UINT64_C (1) << 20)
 

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "tests/cluster/made_cluster.h"
 #include "tests/run_suite.h"
 

@@ -1,4 +1,4 @@
-#include "dtkv/cluster/cluster_guard.h"
+#include "dtkv/cluster/catalog/cluster_guard.h"
 #include "tests/cluster/made_cluster.h"
 #include "tests/run_suite.h"
 

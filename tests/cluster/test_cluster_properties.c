@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "tests/cluster/made_cluster.h"
 #include "tests/run_suite.h"
 

@@ -1,6 +1,6 @@
 // The members that the planner chooses for the catalog's own group, which is group 9 here.
 
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "tests/cluster/made_cluster.h"
 #include "tests/run_suite.h"
 

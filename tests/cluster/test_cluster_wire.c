@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "tests/cluster/made_cluster.h"
 #include "tests/run_suite.h"
 

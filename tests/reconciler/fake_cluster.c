@@ -6,8 +6,8 @@
 
 #include "actors/fiber/fiber_backend_sim.h"
 #include "actors/fiber/fiber_dispatcher.h"
-#include "dtkv/cluster/cluster_lineage.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"

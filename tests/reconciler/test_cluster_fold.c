@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/reconciler/cluster_fold.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -36,7 +36,7 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
             "raft/core",
             "dtkv/core",
             "dtkv/core/machine",
-            "dtkv/cluster",
+            "dtkv/cluster/catalog",
             "dtkv/backup",
             "dtkv/service",
             "dtkv/cli/program",

@@ -17,7 +17,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_random.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "raft/group/raft_change.h"
 #include "tests/sim/sim_load.h"
 #include "transport/peer/peer_protocol.h"

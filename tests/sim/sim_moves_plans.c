@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/reconciler/reconciler_plans.h"
 #include "tests/sim/sim_moves_internal.h"
 #include "transport/protocol/protocol_catalog.h"

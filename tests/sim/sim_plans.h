@@ -7,7 +7,7 @@
 #ifndef SIM_PLANS_H
 #define SIM_PLANS_H
 
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "tests/sim/sim_cluster.h"
 
 typedef struct {

@@ -12,7 +12,7 @@
 #ifndef SIM_PLANS_INTERNAL_H
 #define SIM_PLANS_INTERNAL_H
 
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "tests/sim/sim_director.h"
 #include "tests/sim/sim_plans.h"
 

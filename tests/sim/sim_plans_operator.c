@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "tests/sim/sim_plans_internal.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -3,7 +3,7 @@
 #ifndef SIM_WIRE_H
 #define SIM_WIRE_H
 
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "tests/sim/sim_port.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_reply.h"

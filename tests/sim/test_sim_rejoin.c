@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "base/dt_planted.h"
-#include "dtkv/cluster/cluster_rejoin.h"
+#include "dtkv/cluster/catalog/cluster_rejoin.h"
 #include "raft/hosting/raft_seeds.h"
 #include "tests/run_suite.h"
 #include "tests/sim/sim_lan.h"

@@ -8,7 +8,7 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 
 enum { S_SETTINGS = 3, S_MOVES_DEFAULT = 2 };
 

@@ -5,7 +5,7 @@
 
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 
 // Apply the reconciler's rules first, so that the operator is not asked in vain.
 static int s_permit (const dtctl_args_t *args, const admin_work_t *work,

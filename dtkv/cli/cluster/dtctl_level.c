@@ -8,7 +8,7 @@
 #include "dtkv/cli/cluster/dtctl_others.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "dtkv/service/cluster/admin_level.h"
 
 static const dtctl_flag_t s_level_flags[] = {

@@ -7,7 +7,7 @@
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 
 void dtctl_node_key_text (const cluster_node_t *node, char text[2 * CLUSTER_KEY_BYTES + 1])

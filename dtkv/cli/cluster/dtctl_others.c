@@ -9,7 +9,7 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_moved.h"
 

@@ -7,7 +7,7 @@
 
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/client/dt_client_group.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 
 // The judgement of all groups, for `dtctl cluster`.
 typedef struct {

@@ -9,7 +9,7 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/cluster/catalog/cluster_planner.h"
 
 enum { S_PATH_SHOWN_BYTES = 160 };
 

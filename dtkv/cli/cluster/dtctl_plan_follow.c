@@ -8,7 +8,7 @@
 
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/cluster/catalog/cluster_planner.h"
 #include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/service_retry.h"
 

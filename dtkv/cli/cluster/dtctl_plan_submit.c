@@ -7,8 +7,8 @@
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
-#include "dtkv/cluster/cluster_health.h"
-#include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_planner.h"
 #include "dtkv/service/service_retry.h"
 
 enum { S_POLL_MS = 200 };

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "dtkv/console/api/console_routes.h"
 
 // Which groups are listed, of all groups with the least healthy first.

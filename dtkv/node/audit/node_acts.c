@@ -9,7 +9,7 @@
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_code.h"
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_rejoin.h"
+#include "dtkv/cluster/catalog/cluster_rejoin.h"
 #include "dtkv/crossing/cross_service.h"
 #include "dtkv/crossing/home_guard.h"
 #include "dtkv/crossing/migrator.h"

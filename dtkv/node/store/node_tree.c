@@ -1,6 +1,6 @@
 #include "dtkv/node/store/node_tree.h"
 
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/ops/dtkv_work.h"

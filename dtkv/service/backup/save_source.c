@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
-#include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "dtkv/service/backup/save_replica.h"
 #include "transport/protocol/protocol_admin.h"
 

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "dtkv/service/service_ids.h"
 
 // --- what nodes report about themselves ----------------------------------------------------------

@@ -12,8 +12,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_health.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/service/service_retry.h"
 
 enum {

@@ -7,7 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/service_retry.h"
 #include "raft/core/raft_types.h"

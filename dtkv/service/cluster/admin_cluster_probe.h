@@ -3,7 +3,7 @@
 #ifndef ADMIN_CLUSTER_PROBE_H
 #define ADMIN_CLUSTER_PROBE_H
 
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "dtkv/service/cluster/admin_link.h"
 
 // What one node says about one group.

@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "dtkv/client/dt_client_versions.h"
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "dtkv/service/service_caller.h"
 #include "transport/protocol/protocol_quota.h"
 

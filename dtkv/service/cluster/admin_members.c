@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_guard.h"
+#include "dtkv/cluster/catalog/cluster_guard.h"
 #include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/service/cluster/admin_roster.h"
 #include "transport/protocol/protocol_admin.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "dtkv/client/dt_client_mount.h"
-#include "dtkv/cluster/cluster_guard.h"
+#include "dtkv/cluster/catalog/cluster_guard.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_change.h"

@@ -6,7 +6,7 @@
 #ifndef ADMIN_MOVED_H
 #define ADMIN_MOVED_H
 
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "dtkv/service/service_caller.h"
 #include "dtkv/service/service_ids.h"
 

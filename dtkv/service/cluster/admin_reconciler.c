@@ -8,7 +8,7 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_memory.h"
 #include "base/dt_pause_posix.h"
-#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/cluster/admin_moved.h"
 #include "dtkv/service/service_ids.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_guard.h"
+#include "dtkv/cluster/catalog/cluster_guard.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_subtree.h"

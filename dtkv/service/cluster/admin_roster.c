@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/catalog/cluster_health.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_group.h"
 

@@ -3,7 +3,7 @@
 #ifndef ADMIN_SUBTREE_H
 #define ADMIN_SUBTREE_H
 
-#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "dtkv/service/cluster/admin_link.h"
 #include "transport/protocol/protocol_subtree.h"
 
