@@ -4,7 +4,7 @@
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/crossing/quota_sync.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define PAUSE_NS CLUSTER_MS (25) // From the start of a line's renewal to that of its next one.

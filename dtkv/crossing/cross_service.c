@@ -10,7 +10,7 @@
 #include "dtkv/crossing/cross_orphans.h"
 #include "dtkv/crossing/cross_pause.h"
 #include "dtkv/crossing/cross_search.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "raft/hosting/raft_calls_actor.h"
 #include "transport/protocol/protocol_holds.h"
 #include "transport/protocol/protocol_operation.h"

@@ -7,7 +7,7 @@
 #ifndef CROSS_SERVICE_H
 #define CROSS_SERVICE_H
 
-#include "dtkv/reconciler/cluster_actor.h"
+#include "dtkv/cluster/reconciler/cluster_actor.h"
 
 typedef struct cross_service cross_service_t;
 

@@ -9,7 +9,7 @@
 
 #include <stdatomic.h>
 
-#include "dtkv/reconciler/cluster_actor_internal.h"
+#include "dtkv/cluster/reconciler/cluster_actor_internal.h"
 
 typedef struct {
     const char *name;             // Of its main fiber.

@@ -6,7 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/crossing/home_internal.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 
 #define FRESH_NS  CLUSTER_MS (1000) // An older verdict is checked again while it is being used.
 #define COMMIT_NS CLUSTER_MS (1000) // An admitted write is applied within this time.

@@ -12,7 +12,7 @@
 #define HOME_GUARD_H
 
 #include "dtkv/core/machine/rules_board.h"
-#include "dtkv/reconciler/cluster_actor.h"
+#include "dtkv/cluster/reconciler/cluster_actor.h"
 
 typedef struct home_guard home_guard_t;
 

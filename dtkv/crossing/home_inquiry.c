@@ -6,7 +6,7 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/crossing/home_internal.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 
 #define SEARCH_NS CLUSTER_MS (1000) // For the leader of one group.
 #define SETTLE_NS CLUSTER_MS (2000) // For a change that is under way.

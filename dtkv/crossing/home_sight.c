@@ -7,7 +7,7 @@
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/crossing/home_internal.h"
 #include "dtkv/core/machine/dtkv_machine.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_catalog.h"

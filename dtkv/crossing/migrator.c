@@ -9,7 +9,7 @@
 #include "dtkv/crossing/cross_pause.h"
 #include "dtkv/crossing/migrator_internal.h"
 #include "dtkv/core/machine/dtkv_machine.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_operation.h"
 

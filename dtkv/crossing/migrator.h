@@ -9,7 +9,7 @@
 #ifndef MIGRATOR_H
 #define MIGRATOR_H
 
-#include "dtkv/reconciler/cluster_actor.h"
+#include "dtkv/cluster/reconciler/cluster_actor.h"
 
 typedef struct migrator migrator_t;
 

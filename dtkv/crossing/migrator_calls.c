@@ -5,7 +5,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/crossing/migrator_internal.h"
 #include "dtkv/core/machine/dtkv_machine.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_operation.h"
 

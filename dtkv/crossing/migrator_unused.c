@@ -6,7 +6,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/crossing/migrator_internal.h"
-#include "dtkv/reconciler/reconciler_step_config.h"
+#include "dtkv/cluster/reconciler/reconciler_step_config.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_subtree.h"

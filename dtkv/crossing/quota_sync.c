@@ -4,7 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/crossing/quota_sync_internal.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 
 #define ROUND_NS CLUSTER_MS (250) // The slack in docs/reference/SHARDING.md follows from this.
 #define HURRY_NS CLUSTER_MS (25)  // However many writes wait, they start one round in this time.

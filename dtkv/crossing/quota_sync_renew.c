@@ -10,7 +10,7 @@
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/crossing/quota_sync_internal.h"
 #include "dtkv/core/machine/dtkv_machine.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 

@@ -9,7 +9,7 @@
 #include "base/dt_version.h"
 #include "dtkv/node/audit/node_audit.h"
 #include "dtkv/node/node_config.h"
-#include "dtkv/reconciler/cluster_actor.h"
+#include "dtkv/cluster/reconciler/cluster_actor.h"
 #include "raft/group/raft_measures.h"
 #include "raft/hosting/raft_calls_thread.h"
 #include "storage/node/data_dir.h"

@@ -4,7 +4,7 @@ dt_test (test_reconciler_subtrees SOURCES test_reconciler_subtrees.c fake_cluste
 dt_fuzz (fuzz_reconciler_step SOURCES fuzz_reconciler_step.c LINK dt_reconciler_plans)
 dt_test (test_cluster_fold SOURCES test_cluster_fold.c LINK dt_reconciler_rules)
 dt_test (test_cluster_founding SOURCES test_cluster_founding.c LINK dt_reconciler_rules)
-dt_test (test_cluster_revive SOURCES test_cluster_revive.c ${PROJECT_SOURCE_DIR}/dtkv/reconciler/cluster_actor_revive.c LINK dt_reconciler_rules dt_raft_wire)
+dt_test (test_cluster_revive SOURCES test_cluster_revive.c ${PROJECT_SOURCE_DIR}/dtkv/cluster/reconciler/cluster_actor_revive.c LINK dt_reconciler_rules dt_raft_wire)
 dt_test (test_cluster_removal SOURCES test_cluster_removal.c LINK dt_reconciler_rules dt_made_cluster)
 dt_fuzz (fuzz_cluster_messages SOURCES fuzz_cluster_messages.c LINK dt_reconciler_rules)
 dt_test (test_group_service SOURCES test_group_service.c LINK dt_crossing)

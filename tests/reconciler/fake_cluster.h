@@ -7,7 +7,7 @@
 #define FAKE_CLUSTER_H
 
 #include "actors/fiber/fiber.h"
-#include "dtkv/reconciler/reconciler_plans.h"
+#include "dtkv/cluster/reconciler/reconciler_plans.h"
 #include "transport/protocol/protocol_subtree.h"
 
 #define FAKE_SECONDS(seconds) ((int64_t) ((seconds) * 1e9))

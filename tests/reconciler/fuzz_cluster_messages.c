@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/reconciler/cluster_fold.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_fold.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

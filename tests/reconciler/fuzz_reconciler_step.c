@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/reconciler/reconciler_step_rules.h"
+#include "dtkv/cluster/reconciler/reconciler_step_rules.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

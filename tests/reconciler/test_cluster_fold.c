@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "dtkv/cluster/catalog/cluster_wire.h"
-#include "dtkv/reconciler/cluster_fold.h"
+#include "dtkv/cluster/reconciler/cluster_fold.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
 

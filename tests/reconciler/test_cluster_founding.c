@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/reconciler/cluster_founding.h"
+#include "dtkv/cluster/reconciler/cluster_founding.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_catalog.h"

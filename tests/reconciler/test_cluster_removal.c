@@ -1,8 +1,8 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/reconciler/cluster_removal.h"
-#include "dtkv/reconciler/reconciler_plans.h"
+#include "dtkv/cluster/reconciler/cluster_removal.h"
+#include "dtkv/cluster/reconciler/reconciler_plans.h"
 #include "tests/cluster/made_cluster.h"
 #include "tests/run_suite.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/reconciler/reconciler.h"
+#include "dtkv/cluster/reconciler/reconciler.h"
 #include "raft/group/raft_revival_wire.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_catalog.h"

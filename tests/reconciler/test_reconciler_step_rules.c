@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/reconciler/reconciler_step_rules.h"
+#include "dtkv/cluster/reconciler/reconciler_step_rules.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"

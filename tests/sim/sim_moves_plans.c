@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "dtkv/cluster/catalog/cluster_wire.h"
-#include "dtkv/reconciler/reconciler_plans.h"
+#include "dtkv/cluster/reconciler/reconciler_plans.h"
 #include "tests/sim/sim_moves_internal.h"
 #include "transport/protocol/protocol_catalog.h"
 

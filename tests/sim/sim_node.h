@@ -12,7 +12,7 @@
 #include "base/dt_env.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/machine/rules_edition.h"
-#include "dtkv/reconciler/cluster_actor.h"
+#include "dtkv/cluster/reconciler/cluster_actor.h"
 #include "raft/core/raft_core.h"
 #include "raft/hosting/raft_calls.h"
 #include "raft/machine/dt_machine.h"

@@ -8,7 +8,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
-#include "dtkv/reconciler/cluster_messages.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "raft/hosting/raft_call_wire.h"
 #include "tests/run_suite.h"
 #include "tests/sim/few_nodes.h"
