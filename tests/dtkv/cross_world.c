@@ -8,7 +8,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/crossing/cross_orphans.h"
+#include "dtkv/cluster/crossing/cross_orphans.h"
 #include "tests/dtkv/kv_move.h"
 #include "transport/net/net_batch.h"
 #include "transport/protocol/protocol_operation.h"

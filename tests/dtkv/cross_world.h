@@ -6,7 +6,7 @@
 #define CROSS_WORLD_H
 
 #include "base/dt_by_id.h"
-#include "dtkv/crossing/cross_coordinator.h"
+#include "dtkv/cluster/crossing/cross_coordinator.h"
 #include "tests/dtkv/kv_request.h"
 
 enum { CROSS_GROUPS = 3, CROSS_NODES = 2, CROSS_CALLS_MAX = 1000 };

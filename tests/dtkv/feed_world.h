@@ -5,7 +5,7 @@
 #ifndef FEED_WORLD_H
 #define FEED_WORLD_H
 
-#include "dtkv/crossing/feed_relay.h"
+#include "dtkv/cluster/crossing/feed_relay.h"
 #include "tests/dtkv/kv_topic_move.h"
 
 enum { FEED_GROUPS = 4, FEED_LOST = -DT_ERR_OUTCOME_UNKNOWN };

@@ -5,7 +5,7 @@
 
 #include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/crossing/cross_orphans.h"
+#include "dtkv/cluster/crossing/cross_orphans.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_holds.h"

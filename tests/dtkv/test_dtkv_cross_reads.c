@@ -5,7 +5,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
-#include "dtkv/crossing/cross_admission.h"
+#include "dtkv/cluster/crossing/cross_admission.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"

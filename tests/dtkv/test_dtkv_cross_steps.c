@@ -11,7 +11,7 @@
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tie.h"
-#include "dtkv/crossing/cross_orphans.h"
+#include "dtkv/cluster/crossing/cross_orphans.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 

@@ -2,7 +2,7 @@
 
 #include <check.h>
 
-#include "dtkv/crossing/group_service.h"
+#include "dtkv/cluster/crossing/group_service.h"
 #include "tests/run_suite.h"
 
 static void s_note_request (void *asker, uint32_t node_id)
