@@ -1,6 +1,6 @@
 // backup_source - where a backup gets its data from.
 //
-// dtkv/service/backup/save_source.h implements these callbacks for a running cluster. All of them
+// dtkv/service/save/save_source.h implements these callbacks for a running cluster. All of them
 // may block, and all are called on the thread that takes the backup.
 //
 // A callback returns 0 or a DT_ERR_* code, and explains a failure in *why. DT_ERR_DENIED and

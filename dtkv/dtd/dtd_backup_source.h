@@ -5,7 +5,7 @@
 
 #include "base/dt_env.h"
 #include "dtkv/backup/backup_queue.h"
-#include "dtkv/service/backup/save_source.h"
+#include "dtkv/service/save/save_source.h"
 #include "raft/hosting/raft_calls_thread.h"
 
 // What a source needs from its owner.

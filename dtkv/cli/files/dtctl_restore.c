@@ -10,7 +10,7 @@
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/cli/files/dtctl_source.h"
-#include "dtkv/service/backup/restore.h"
+#include "dtkv/service/restore/restore.h"
 
 enum { SESSION_MS = 60000 };
 

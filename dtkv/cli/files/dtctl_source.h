@@ -5,7 +5,7 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_progress.h"
-#include "dtkv/service/backup/save_source.h"
+#include "dtkv/service/save/save_source.h"
 
 typedef struct {
     dtctl_t *ctl;

@@ -1,4 +1,4 @@
-#include "dtkv/service/backup/restore_plan.h"
+#include "dtkv/service/restore/restore_plan.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,7 @@
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_walk.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 
 // Append a path that is at or below `from`, as it is when that subtree goes to `to`.
 static void s_relocate (dt_buffer_t *out, dt_bytes_t path, dt_bytes_t from, dt_bytes_t to)

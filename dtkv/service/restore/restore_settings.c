@@ -3,7 +3,7 @@
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_by_path.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/cluster/admin_losses.h"
 
 // Whether a saved path is in the piece, and not behind one of its mount points, then or now.

@@ -15,7 +15,7 @@
 
 #include "dtkv/backup/backup_reader.h"
 #include "dtkv/core/modules/topics/dtkv_topic.h"
-#include "dtkv/service/backup/restore_plan.h"
+#include "dtkv/service/restore/restore_plan.h"
 #include "dtkv/service/service_caller.h"
 
 // The changes to the keys of one subtree, which lies in one group of the cluster.

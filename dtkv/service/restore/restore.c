@@ -1,4 +1,4 @@
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 // The index that a backup must reach is found here, by a linearizable read, and the snapshot's index
 // is compared with it.
 
-#include "dtkv/service/backup/save_replica.h"
+#include "dtkv/service/save/save_replica.h"
 
 #include <inttypes.h>
 #include <stdio.h>

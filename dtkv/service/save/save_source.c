@@ -1,4 +1,4 @@
-#include "dtkv/service/backup/save_source.h"
+#include "dtkv/service/save/save_source.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -6,7 +6,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/cluster/catalog/cluster_lineage.h"
-#include "dtkv/service/backup/save_replica.h"
+#include "dtkv/service/save/save_replica.h"
 #include "transport/protocol/protocol_admin.h"
 
 void save_note (const save_source_t *self, const char *format, ...)

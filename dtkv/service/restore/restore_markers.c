@@ -3,7 +3,7 @@
 // its digest: a repetition is then neither called done nor applied twice, but refused.
 
 #include "dtkv/client/calls/client_list.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/txn_marker.h"
 #include "transport/protocol/protocol_index.h"
 

@@ -1,4 +1,4 @@
-#include "dtkv/service/backup/restore_quotas.h"
+#include "dtkv/service/restore/restore_quotas.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #ifndef SAVE_REPLICA_H
 #define SAVE_REPLICA_H
 
-#include "dtkv/service/backup/save_source.h"
+#include "dtkv/service/save/save_source.h"
 
 // Set the callbacks of `source` that concern one replica.
 void save_replica_connect (backup_source_t *source);

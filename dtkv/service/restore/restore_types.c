@@ -6,7 +6,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/tree/document_secrets.h"
 
 #define SELF   dt_text (PROTOCOL_TYPES_SELF)

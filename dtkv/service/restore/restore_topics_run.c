@@ -11,7 +11,7 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/client/wire/client_topic_body.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_fill.h"

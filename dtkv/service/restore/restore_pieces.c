@@ -14,7 +14,7 @@
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/tree/document_types.h"
 
 enum { MOUNT_DEPTH_MAX = 64 }; // Mount points above one path.

@@ -5,7 +5,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_piece.h"
 #include "dtkv/client/calls/client_list.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_types.h"
 

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 
 enum { NAMED_MAX = 5 };
 

@@ -3,8 +3,8 @@
 #ifndef RESTORE_INTERNAL_H
 #define RESTORE_INTERNAL_H
 
-#include "dtkv/service/backup/restore.h"
-#include "dtkv/service/backup/restore_quotas.h"
+#include "dtkv/service/restore/restore.h"
+#include "dtkv/service/restore/restore_quotas.h"
 
 // A subtree that is in one group of the backup, and goes into one group of the cluster.
 typedef struct {

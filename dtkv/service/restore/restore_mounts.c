@@ -5,7 +5,7 @@
 // so that a group that refuses does not hold up the restore.
 
 #include "base/dt_assert.h"
-#include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_types.h"
 
