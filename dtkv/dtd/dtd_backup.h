@@ -4,7 +4,7 @@
 #ifndef DTD_BACKUP_H
 #define DTD_BACKUP_H
 
-#include "dtkv/backup/backup_schedule.h"
+#include "dtkv/service/backup/backup_schedule.h"
 #include "dtkv/node/node.h"
 
 typedef struct dtd_backup dtd_backup_t;

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
-#include "dtkv/backup/backup_dir.h"
+#include "dtkv/service/backup/backup_dir.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {

@@ -4,7 +4,7 @@
 #define DTD_BACKUP_SOURCE_H
 
 #include "base/dt_env.h"
-#include "dtkv/backup/backup_queue.h"
+#include "dtkv/service/backup/backup_queue.h"
 #include "dtkv/service/save/save_source.h"
 #include "raft/hosting/raft_calls_thread.h"
 

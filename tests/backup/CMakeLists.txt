@@ -8,7 +8,7 @@ dt_test (test_backup_messages SOURCES test_backup_messages.c fake_cluster.c LINK
 dt_test (test_backup_dispute SOURCES test_backup_dispute.c LINK dt_backup)
 dt_test (test_backup_topic SOURCES test_backup_topic.c LINK dt_backup dt_kv_model)
 dt_test (test_backup_cut
-    SOURCES test_backup_cut.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/backup/backup_cut.c
+    SOURCES test_backup_cut.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/service/backup/backup_cut.c
     LINK dt_backup dt_cross_world)
 target_compile_definitions (test_backup_cut PRIVATE DT_PLANTED_BUGS)
 foreach (bug backup-without-pause backup-cut-unchecked)
@@ -20,7 +20,7 @@ dt_fuzz (fuzz_backup_scan SOURCES fuzz_backup_scan.c LINK dt_backup)
 dt_fuzz (fuzz_backup_tar SOURCES fuzz_backup_tar.c LINK dt_backup)
 dt_fuzz (fuzz_backup_piece SOURCES fuzz_backup_piece.c LINK dt_backup)
 dt_test (test_backup_moment
-    SOURCES test_backup_moment.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/backup/backup_moment.c
+    SOURCES test_backup_moment.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/service/backup/backup_moment.c
     LINK dt_backup dt_cross_world)
 target_compile_definitions (test_backup_moment PRIVATE DT_PLANTED_BUGS)
 # The test stamps and records every entry that the groups apply.

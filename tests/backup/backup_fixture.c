@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/dt_env_posix.h"
-#include "dtkv/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_reader.h"
 
 fake_cluster_t cluster;
 backup_manifest_t saved;

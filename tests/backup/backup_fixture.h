@@ -6,7 +6,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/backup/backup_save.h"
+#include "dtkv/service/backup/backup_save.h"
 #include "tests/backup/fake_cluster.h"
 
 extern fake_cluster_t cluster;

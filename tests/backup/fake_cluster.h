@@ -3,7 +3,7 @@
 #ifndef FAKE_CLUSTER_H
 #define FAKE_CLUSTER_H
 
-#include "dtkv/backup/backup_source.h"
+#include "dtkv/service/backup/backup_source.h"
 #include "dtkv/core/dtkv_store.h"
 #include "raft/machine/raft_topic_outbox.h"
 

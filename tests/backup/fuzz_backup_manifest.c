@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/backup/backup_manifest.h"
+#include "dtkv/service/backup/backup_manifest.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

@@ -4,7 +4,7 @@
 #include <sodium.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/backup/backup_piece.h"
+#include "dtkv/service/backup/backup_piece.h"
 #include "storage/log/log_entry.h"
 #include "storage/storage_bytes.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/backup/backup_tar.h"
+#include "dtkv/service/backup/backup_tar.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

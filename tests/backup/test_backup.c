@@ -5,9 +5,9 @@
 
 #include "base/dt_error.h"
 #include "base/dt_level.h"
-#include "dtkv/backup/backup_dir.h"
-#include "dtkv/backup/backup_moves.h"
-#include "dtkv/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_dir.h"
+#include "dtkv/service/backup/backup_moves.h"
+#include "dtkv/service/backup/backup_reader.h"
 #include "tests/backup/backup_fixture.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

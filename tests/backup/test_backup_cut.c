@@ -7,7 +7,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_random.h"
-#include "dtkv/backup/backup_cut.h"
+#include "dtkv/service/backup/backup_cut.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"

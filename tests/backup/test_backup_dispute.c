@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/backup/backup_dispute.h"
+#include "dtkv/service/backup/backup_dispute.h"
 #include "tests/run_suite.h"
 
 enum { GROUPS = 3, MOVED = 5 }; // MOVED is the index at which the moved directory was created.

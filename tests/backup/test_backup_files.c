@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "dtkv/backup/backup_dir.h"
-#include "dtkv/backup/backup_reader.h"
-#include "dtkv/backup/backup_store.h"
+#include "dtkv/service/backup/backup_dir.h"
+#include "dtkv/service/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_store.h"
 #include "tests/backup/backup_fixture.h"
 #include "tests/large_file.h"
 #include "tests/run_suite.h"

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "dtkv/backup/backup_dir.h"
-#include "dtkv/backup/backup_reader.h"
-#include "dtkv/backup/backup_save.h"
+#include "dtkv/service/backup/backup_dir.h"
+#include "dtkv/service/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_save.h"
 #include "dtkv/node/restore/node_restore.h"
 #include "storage/node/data_dir.h"
 #include "storage/topic/topic_check.h"

@@ -10,7 +10,7 @@
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "base/dt_random.h"
-#include "dtkv/backup/backup_ship.h"
+#include "dtkv/service/backup/backup_ship.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "storage/log/log_entry.h"
 #include "tests/dtkv/cross_world.h"

@@ -10,7 +10,7 @@
 
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
-#include "dtkv/backup/backup_save.h"
+#include "dtkv/service/backup/backup_save.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/node/dt_server.h"
 #include "tests/backup/fake_cluster.h"

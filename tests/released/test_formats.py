@@ -37,7 +37,7 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
             "dtkv/core",
             "dtkv/core/machine",
             "dtkv/cluster/catalog",
-            "dtkv/backup",
+            "dtkv/service/backup",
             "dtkv/service",
             "dtkv/cli/program",
             "dtkv/etcd/auth",

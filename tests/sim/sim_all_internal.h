@@ -17,7 +17,7 @@
 
 #include <limits.h>
 
-#include "dtkv/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_reader.h"
 #include "tests/sim/sim_all.h"
 #include "tests/sim/sim_generator.h"
 #include "tests/sim/sim_ledger.h"

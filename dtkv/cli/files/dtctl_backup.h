@@ -6,13 +6,13 @@
 #ifndef DTCTL_BACKUP_H
 #define DTCTL_BACKUP_H
 
-#include "dtkv/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/cli/dtctl.h"
 
 // Make an env whose errors and warnings are printed as the messages of a command.
 void dtctl_backup_env (dt_env_t *env, const char *action);
 
-// The exit code for a result of dtkv/backup. An exit code stays as it is.
+// The exit code for a result of dtkv/service/backup. An exit code stays as it is.
 int dtctl_backup_exit_of (int rc);
 
 // Open a backup with the key that --decrypt-with names. `env` must outlive the reader.

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "base/dt_moment_posix.h"
-#include "dtkv/backup/backup_series.h"
-#include "dtkv/backup/backup_until.h"
+#include "dtkv/service/backup/backup_series.h"
+#include "dtkv/service/backup/backup_until.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"

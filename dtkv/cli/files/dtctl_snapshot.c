@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "dtkv/backup/backup_fetch.h"
-#include "dtkv/backup/backup_file.h"
-#include "dtkv/backup/backup_replace.h"
+#include "dtkv/service/backup/backup_fetch.h"
+#include "dtkv/service/backup/backup_file.h"
+#include "dtkv/service/backup/backup_replace.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/cli/files/dtctl_source.h"

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/backup/backup_cipher.h"
+#include "dtkv/service/backup/backup_cipher.h"
 #include "transport/security/curve_key.h"
 
 enum { DTCTL_BLUEPRINT_HOSTS_MAX = 9 };

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/backup/backup_pipeline.h"
+#include "dtkv/service/backup/backup_pipeline.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/prepare/dtctl_blueprint.h"

@@ -11,7 +11,7 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_memory.h"
-#include "dtkv/backup/backup_rights.h"
+#include "dtkv/service/backup/backup_rights.h"
 #include "storage/vfs/unlink_posix.h"
 
 enum {

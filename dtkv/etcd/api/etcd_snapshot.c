@@ -22,7 +22,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_piece.h"
-#include "dtkv/backup/backup_scan.h"
+#include "dtkv/service/backup/backup_scan.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/etcd/api/etcd_download.h"

@@ -11,7 +11,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/backup/backup_file.h"
+#include "dtkv/service/backup/backup_file.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/node/restore/node_backup_messages.h"

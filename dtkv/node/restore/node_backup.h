@@ -8,7 +8,7 @@
 #ifndef NODE_BACKUP_H
 #define NODE_BACKUP_H
 
-#include "dtkv/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/node/restore/node_backup_groups.h"
 #include "dtkv/node/node_config.h"
 #include "raft/machine/dt_machine.h"

@@ -7,7 +7,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_sorted.h"
-#include "dtkv/backup/backup_dir.h"
+#include "dtkv/service/backup/backup_dir.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/group_catalog.h"
 #include "storage/vfs/vfs_posix.h"

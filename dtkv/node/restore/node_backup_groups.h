@@ -7,7 +7,7 @@
 #ifndef NODE_BACKUP_GROUPS_H
 #define NODE_BACKUP_GROUPS_H
 
-#include "dtkv/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/node/node_config.h"
 
 typedef struct {

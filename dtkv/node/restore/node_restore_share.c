@@ -7,7 +7,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_resources_posix.h"
-#include "dtkv/backup/backup_dir.h"
+#include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/node/node_memory.h"
 #include "storage/node/group_catalog.h"
 

@@ -6,7 +6,7 @@
 
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
-#include "dtkv/backup/backup_dispute.h"
+#include "dtkv/service/backup/backup_dispute.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/service/cluster/admin_repair.h"

@@ -1,7 +1,7 @@
 // admin_dispute - reads the groups, and reports the subtrees about which they disagree.
 // It also decides which copy of such a subtree may be removed.
 //
-// The rule is in dtkv/backup/backup_dispute.h.
+// The rule is in dtkv/service/backup/backup_dispute.h.
 
 #ifndef ADMIN_DISPUTE_H
 #define ADMIN_DISPUTE_H

@@ -13,7 +13,7 @@
 #ifndef RESTORE_H
 #define RESTORE_H
 
-#include "dtkv/backup/backup_reader.h"
+#include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/core/modules/topics/dtkv_topic.h"
 #include "dtkv/service/restore/restore_plan.h"
 #include "dtkv/service/service_caller.h"

@@ -10,7 +10,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/backup/backup_queue.h"
+#include "dtkv/service/backup/backup_queue.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"

@@ -4,7 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/backup/backup_topic.h"
+#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_walk.h"

@@ -4,7 +4,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_piece.h"
-#include "dtkv/backup/backup_topic.h"
+#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_topic.h"

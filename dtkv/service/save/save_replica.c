@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/backup/backup_moves.h"
+#include "dtkv/service/backup/backup_moves.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"

@@ -1,4 +1,4 @@
-// save_source - gives dtkv/backup the data of a running cluster, for dtctl and for a node's
+// save_source - gives dtkv/service/backup the data of a running cluster, for dtctl and for a node's
 // schedule.
 //
 // A source serves one backup, on one thread. With the client library it works with nodes of every
@@ -9,7 +9,7 @@
 
 #include "base/dt_env.h"
 #include "base/dt_piece.h"
-#include "dtkv/backup/backup_source.h"
+#include "dtkv/service/backup/backup_source.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 
 // Why a replica gives no snapshot.
@@ -38,7 +38,7 @@ typedef struct {
 } save_port_t;
 
 typedef struct {
-    backup_source_t source; // For dtkv/backup.
+    backup_source_t source; // For dtkv/service/backup.
     admin_cluster_t view;   // Empty at first. Each survey replaces it.
     save_port_t port;
     admin_link_t home;

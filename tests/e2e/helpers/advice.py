@@ -143,7 +143,7 @@ def commands_by_string():
     for file in [
         *(ROOT / "dtkv/cli").rglob("*.c"),
         *(ROOT / "dtkv/service").rglob("*.c"),
-        *(ROOT / "dtkv/backup").glob("*.c"),
+        *(ROOT / "dtkv/service/backup").glob("*.c"),
     ]:
         for part in re.split(r"\n\n(?=\S)", file.read_text()):
             code = C_TOKEN.sub("", part)

@@ -66,7 +66,7 @@ int dtkv_crossing_postpone (dtkv_crossing_t *self, dtkv_verdict_kind_t kind, dt_
 // Take the step's hold out of the table, unless it is the record of a decision.
 void dtkv_crossing_release (dtkv_crossing_t *self);
 
-// Backups rely on this (dtkv/backup/backup_cut.h).
+// Backups rely on this (dtkv/service/backup/backup_cut.h).
 void dtkv_crossing_note_written (dtkv_crossing_t *self);
 
 // Kept versions file all parts of a transaction under one stamp, and show the index of its decision.

@@ -28,7 +28,7 @@ static int s_reply (const s_self_t *self, dtkv_tap_step_t reply)
     return DTKV_SUCCESS;
 }
 
-// A backup starts again if a group has such an entry after its snapshot (dtkv/backup/backup_cut.h). So
+// A backup starts again if a group has such an entry after its snapshot (dtkv/service/backup/backup_cut.h). So
 // its groups agree on who has a tap, and on where the topic is.
 static void s_note_for_backups (const s_self_t *self)
 {

@@ -1,0 +1,423 @@
+#include "dtkv/service/backup/backup_schedule.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "base/dt_path_posix.h"
+#include "dtkv/service/backup/backup_dir.h"
+#include "dtkv/service/backup/backup_save.h"
+#include "dtkv/service/backup/backup_shipper.h"
+#include "dtkv/service/backup/backup_upload.h"
+
+enum {
+    RETRY_FIRST_MS = 5000, // The pause after a failure doubles from here,
+    RETRY_MAX_MS = 600000, // up to here or to backup-every.
+    REST_MS = 500,         // Between two backups, even if one takes longer than backup-every.
+    SETTLE_MS = 30000,     // For a node that has just started to find its cluster.
+    SETTLE_LOOK_MS = 100,
+    NAP_MAX_MS = 60000,    // The time for which the machine was suspended is noticed this late.
+    UPLOAD_MIN_MS = 60000, // An upload may stall for backup-every, within these limits.
+    UPLOAD_MAX_MS = 3600000,
+    STOP_MS = 2000,
+    DIRECTORY_LOOK_MS = 1000, // While backup-dir cannot be used. Otherwise it is NAP_MAX_MS.
+    EMPTY_LOOK_MS = 5000,     // While the cluster is empty. It grows to NAP_MAX_MS.
+    FILLING_MS = 600000,      // After the first backup with data. It grows to backup-every,
+    FILLING_FACTOR = 8,       // by this factor.
+};
+
+struct backup_schedule {
+    backup_schedule_options_t options;
+    const dt_env_t *env;  // That of the options.
+    backup_store_t store; // Only the thread uses it.
+    char *resolved;       // Owned: where the directory was last found.
+    int64_t filling_ms;   // The next interval of a cluster that was empty; otherwise 0.
+    backup_shipper_t shipper;
+    pthread_t thread;
+
+    atomic_bool lacks_directory;
+    atomic_bool has_failed; // The last attempt.
+
+    pthread_mutex_t lock;          // Guards the rest. It is never held during I/O.
+    pthread_cond_t changed;        // Signalled for `is_stopping` and `has_ended`.
+    bool has_ended;                // The thread has nothing left to do.
+    int64_t due_ms;                // When the next backup is or was due, on the clock of s_now_ms.
+    backup_schedule_state_t state; // Without `overdue_ms` and `is_broken`.
+};
+
+// --- time ----------------------------------------------------------------------------------------
+
+static int64_t s_now_ms (const backup_schedule_t *self)
+{
+    return backup_schedule_now_ms (self->env);
+}
+
+// Wait for a signal, but not beyond the deadline. The lock is held.
+static void s_nap (backup_schedule_t *self, int64_t deadline_ms)
+{
+    int64_t left_ms = deadline_ms - s_now_ms (self);
+    left_ms = left_ms < 0 ? 0 : left_ms < NAP_MAX_MS ? left_ms : NAP_MAX_MS;
+    struct timespec until;
+    clock_gettime (CLOCK_MONOTONIC, &until);
+    const int64_t ns = until.tv_nsec + left_ms * 1000000;
+    until = (struct timespec){until.tv_sec + ns / 1000000000, ns % 1000000000};
+    (void) pthread_cond_timedwait (&self->changed, &self->lock, &until);
+}
+
+// Returns false if the node is stopping.
+static bool s_sleep_until (backup_schedule_t *self, int64_t deadline_ms)
+{
+    pthread_mutex_lock (&self->lock);
+    while (!*self->options.is_stopping && s_now_ms (self) < deadline_ms) {
+        s_nap (self, deadline_ms);
+    }
+    pthread_mutex_unlock (&self->lock);
+    return !*self->options.is_stopping;
+}
+
+bool backup_schedule_pause (backup_schedule_t *self, uint32_t duration_ms, bool may_ship)
+{
+    const int64_t deadline_ms = s_now_ms (self) + duration_ms;
+    if (may_ship) {
+        backup_shipper_keep_up (&self->shipper);
+    }
+    return s_sleep_until (self, deadline_ms);
+}
+
+// Between backups: ship and upload the log, and sleep. A gap in the log makes a backup due, which ends the
+// wait early. Returns false if the node is stopping.
+static bool s_ship_until (backup_schedule_t *self, int64_t deadline_ms)
+{
+    do {
+        const int64_t round_ms = backup_shipper_tend (&self->shipper, true);
+        if (backup_shipper_wants_base (&self->shipper) && s_now_ms (self) < self->due_ms) {
+            pthread_mutex_lock (&self->lock);
+            self->due_ms = deadline_ms = s_now_ms (self);
+            pthread_mutex_unlock (&self->lock);
+        }
+        if (!s_sleep_until (self, MIN (round_ms, deadline_ms))) {
+            return false;
+        }
+    } while (s_now_ms (self) < deadline_ms);
+    return true;
+}
+
+// How long after the start the first backup is due. If the newest backup is from the distant future,
+// one of the two clock readings was wrong, and its age is not known.
+static int64_t s_first_wait_ms (const backup_schedule_t *self)
+{
+    const int64_t every_ms = (int64_t) self->options.every_ms;
+    const int64_t age_ms = self->env->wall_ms (self->env) - (int64_t) self->store.newest_ms;
+    if (self->store.newest_ms == 0 || age_ms >= every_ms || age_ms <= -every_ms) {
+        return 0;
+    }
+    return every_ms - llabs (age_ms);
+}
+
+// The time from the backup that has just been taken to the next. A cluster that was empty is probably
+// still being filled.
+static int64_t s_next_interval_ms (backup_schedule_t *self)
+{
+    const int64_t interval_ms = self->filling_ms, every_ms = (int64_t) self->options.every_ms;
+    if (interval_ms == 0 || interval_ms >= every_ms) {
+        return every_ms;
+    }
+    self->filling_ms *= FILLING_FACTOR;
+    return interval_ms;
+}
+
+// --- the directory -------------------------------------------------------------------------------
+
+// A failure is logged if it is new, or if a backup needs the directory now.
+static int s_check_directory (backup_schedule_t *self, bool is_needed)
+{
+    backup_why_t why;
+    backup_store_set_path (&self->store, dt_path_follow (self->options.directory, &self->resolved));
+    const int rc = backup_store_check_path (self->store.path, self->options.data_dir, &why);
+    if (rc != 0 && (is_needed || !self->lacks_directory)) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "%s", why.text);
+    }
+    self->lacks_directory = rc != 0;
+    return rc;
+}
+
+static int s_open_store (backup_schedule_t *self)
+{
+    const int rc = s_check_directory (self, true);
+    return rc ? rc : backup_store_open (&self->store);
+}
+
+// Sleep, and keep an eye on the directory. A backup that `is_overdue` waits no longer once the directory
+// has come back. Returns false if the node is stopping.
+static bool s_rest_until (backup_schedule_t *self, int64_t deadline_ms, bool is_overdue)
+{
+    for (;;) {
+        const bool lacked = self->lacks_directory;
+        const int64_t look_ms = s_now_ms (self) + (lacked ? DIRECTORY_LOOK_MS : NAP_MAX_MS);
+        if (!s_ship_until (self, MIN (look_ms, deadline_ms))) {
+            return false;
+        }
+        if (look_ms >= deadline_ms || (!is_overdue && s_now_ms (self) >= self->due_ms)) {
+            return true;
+        }
+        if (s_check_directory (self, false) == 0 && lacked && is_overdue) {
+            return true;
+        }
+    }
+}
+
+// --- one backup ----------------------------------------------------------------------------------
+
+// `needs_data`: a backup of an empty cluster is dropped, with DT_ERR_AGAIN.
+static int s_save (backup_schedule_t *self, bool needs_data)
+{
+    const backup_schedule_options_t *options = &self->options;
+    backup_manifest_t manifest = {0};
+    char name[BACKUP_STORE_NAME_BYTES];
+    char path[BACKUP_STORE_PATH_BYTES];
+    const char *earlier = backup_store_newest (&self->store, path);
+    int rc = backup_save (&(backup_save_options_t){.directory = self->store.unfinished,
+                                                   .earlier = earlier,
+                                                   .source = options->begin (options->context),
+                                                   .env = self->env,
+                                                   .recipients = options->recipients,
+                                                   .recipients_count = options->recipients_count},
+                          &manifest);
+    if (rc == 0 && needs_data && manifest.is_empty) {
+        (void) backup_store_open (&self->store); // It removes the draft.
+        rc = DT_ERR_AGAIN;
+    }
+    rc = rc ? rc : backup_store_add (&self->store, &manifest, name);
+    backup_why_t why;
+    const bool has_defects = backup_defects_explain (backup_manifest_defects (&manifest), &why);
+    options->end (options->context, rc == 0 && !has_defects);
+    if (rc == 0 && has_defects) {
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "the backup %s/%s is saved, but %s. It does not reset the alert for old "
+                     "backups",
+                     self->store.path, name, why.text);
+    } else if (rc == 0) {
+        dt_log_info (self->env, BACKUP_LOG_PART, "the backup %s/%s is complete, with %zu group%s",
+                     self->store.path, name, manifest.groups_count,
+                     manifest.groups_count == 1 ? "" : "s");
+    }
+    backup_manifest_deinit (&manifest);
+    return rc;
+}
+
+// --- the schedule --------------------------------------------------------------------------------
+
+static void s_publish (backup_schedule_t *self, backup_schedule_state_t *state, int64_t due_ms)
+{
+    state->newest_ms = self->store.newest_ms;
+    state->count = self->store.count;
+    state->count_kept = self->store.count_kept;
+    pthread_mutex_lock (&self->lock);
+    self->state = *state;
+    self->due_ms = due_ms;
+    pthread_mutex_unlock (&self->lock);
+}
+
+// Try until a backup is complete. Returns when that one began, or -1 if the node is stopping.
+static int64_t s_persist (backup_schedule_t *self, backup_schedule_state_t *state)
+{
+    const uint64_t every_ms = self->options.every_ms;
+    const uint64_t longest_ms = every_ms < RETRY_MAX_MS ? every_ms : RETRY_MAX_MS;
+    for (uint64_t pause_ms = RETRY_FIRST_MS;; pause_ms *= 2) {
+        const int64_t began_ms = s_now_ms (self);
+        int rc = s_open_store (self);
+        rc = rc ? rc : s_save (self, false);
+        if (rc == 0) {
+            self->has_failed = false;
+            return began_ms;
+        }
+        if (*self->options.is_stopping) {
+            dt_log_info (self->env, BACKUP_LOG_PART,
+                         "the backup is cancelled: the node is stopping");
+            return -1;
+        }
+        pause_ms = pause_ms < longest_ms ? pause_ms : longest_ms;
+        state->failures++;
+        state->is_failing = true;
+        s_publish (self, state, self->due_ms);
+        dt_log_error (
+            self->env, BACKUP_LOG_PART,
+            "the scheduled backup has failed for the reason above; the next attempt is in "
+            "%" PRIu64 " s",
+            pause_ms / 1000);
+        self->has_failed = true;
+        if (!s_rest_until (self, s_now_ms (self) + (int64_t) pause_ms, true)) {
+            return -1;
+        }
+    }
+}
+
+// Try until the next backup is due, which then takes this one's place.
+static void s_upload (backup_schedule_t *self, backup_schedule_state_t *state)
+{
+    const int64_t every_ms = (int64_t) self->options.every_ms;
+    const backup_upload_t upload = {.command = self->options.upload,
+                                    .patience_ms =
+                                        MIN (MAX (every_ms, UPLOAD_MIN_MS), UPLOAD_MAX_MS),
+                                    .is_stopping = self->options.is_stopping,
+                                    .meanwhile = backup_shipper_keep_up,
+                                    .context = &self->shipper};
+    for (int64_t pause_ms = RETRY_FIRST_MS; *upload.command;
+         pause_ms = MIN (2 * pause_ms, RETRY_MAX_MS)) {
+        state->lacks_upload = backup_upload (&upload, &self->store) != 0;
+        state->failures += state->lacks_upload;
+        s_publish (self, state, self->due_ms);
+        const int64_t retry_ms = s_now_ms (self) + pause_ms;
+        if (!state->lacks_upload || retry_ms >= self->due_ms || !s_ship_until (self, retry_ms)) {
+            return;
+        }
+    }
+}
+
+// After the backup of an empty cluster, take another as soon as there is data, and return when it began.
+// Returns -1 if the next regular backup comes first, or if the node is stopping.
+static int64_t s_await_data (backup_schedule_t *self)
+{
+    for (int64_t pause_ms = EMPTY_LOOK_MS; self->store.is_newest_empty;
+         pause_ms = MIN (pause_ms + pause_ms / 4, NAP_MAX_MS)) {
+        const int64_t began_ms = s_now_ms (self) + pause_ms;
+        if (began_ms >= self->due_ms || !s_rest_until (self, began_ms, false)) {
+            break;
+        }
+        if (!self->lacks_directory && backup_store_open (&self->store) == 0 &&
+            s_save (self, true) == 0) {
+            self->filling_ms = FILLING_MS;
+            return began_ms;
+        }
+    }
+    return -1;
+}
+
+static void s_follow_schedule (backup_schedule_t *self)
+{
+    backup_schedule_state_t state = {0};
+    // If the directory cannot be read, a backup is due at once, and its failure is reported.
+    (void) s_open_store (self);
+    const int64_t wait_ms = s_first_wait_ms (self), settled_ms = s_now_ms (self) + SETTLE_MS;
+    s_publish (self, &state, s_now_ms (self) + wait_ms);
+    dt_log_info (self->env, BACKUP_LOG_PART, "the next backup to %s is due in %" PRId64 " s",
+                 self->store.path, wait_ms / 1000);
+    if (wait_ms < SETTLE_MS && !self->options.has_settled (self->options.context)) {
+        dt_log_info (self->env, BACKUP_LOG_PART,
+                     "the backup waits up to %d s for this node to be ready and, in a cluster, to "
+                     "find the catalog",
+                     SETTLE_MS / 1000);
+    }
+    while (!*self->options.is_stopping && s_now_ms (self) < settled_ms &&
+           !self->options.has_settled (self->options.context)) {
+        (void) backup_schedule_pause (self, SETTLE_LOOK_MS, false);
+    }
+    backup_shipper_follow (&self->shipper);
+    s_upload (self, &state);
+    for (;;) {
+        int64_t began_ms = s_await_data (self);
+        if (began_ms < 0 && s_rest_until (self, self->due_ms, false)) {
+            began_ms = s_persist (self, &state);
+        }
+        if (began_ms < 0) {
+            return;
+        }
+        state.completed++;
+        state.duration_ms = (uint64_t) (s_now_ms (self) - began_ms);
+        backup_shipper_follow (&self->shipper);
+        state.is_failing = backup_store_prune (&self->store, self->options.keep) != 0;
+        state.failures += state.is_failing;
+        const int64_t due_ms = began_ms + s_next_interval_ms (self);
+        const int64_t rested_ms = s_now_ms (self) + REST_MS;
+        s_publish (self, &state, due_ms > rested_ms ? due_ms : rested_ms);
+        s_upload (self, &state);
+    }
+}
+
+static void *s_run (void *argument)
+{
+    backup_schedule_t *self = argument;
+    (void) pthread_setname_np (pthread_self (), "backup");
+    s_follow_schedule (self);
+    pthread_mutex_lock (&self->lock);
+    self->has_ended = true;
+    pthread_cond_broadcast (&self->changed);
+    pthread_mutex_unlock (&self->lock);
+    return NULL;
+}
+
+static void s_free (backup_schedule_t *self)
+{
+    backup_shipper_deinit (&self->shipper);
+    backup_store_deinit (&self->store);
+    free (self->resolved);
+    pthread_cond_destroy (&self->changed);
+    pthread_mutex_destroy (&self->lock);
+    free (self);
+}
+
+int backup_schedule_start (backup_schedule_t **self_p, const backup_schedule_options_t *options)
+{
+    backup_schedule_t *self = *self_p = dt_zalloc (1, sizeof *self);
+    self->options = *options;
+    self->env = options->env;
+    self->due_ms = s_now_ms (self);
+    backup_store_init (&self->store, options->directory, options->node_id, options->directory_id,
+                       self->env);
+    backup_shipper_init (&self->shipper, &self->options, &self->store);
+    pthread_condattr_t attributes;
+    pthread_condattr_init (&attributes);
+    pthread_condattr_setclock (&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init (&self->changed, &attributes);
+    pthread_condattr_destroy (&attributes);
+    pthread_mutex_init (&self->lock, NULL);
+    int error = pthread_create (&self->thread, NULL, s_run, self);
+    if (error != 0) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "cannot start a thread: %s", strerror (error));
+        s_free (self);
+        *self_p = NULL;
+        return DT_ERR_BUSY;
+    }
+    return 0;
+}
+
+backup_schedule_state_t backup_schedule_state (backup_schedule_t *self)
+{
+    pthread_mutex_lock (&self->lock);
+    backup_schedule_state_t state = self->state;
+    const int64_t overdue_ms = s_now_ms (self) - self->due_ms;
+    pthread_mutex_unlock (&self->lock);
+    state.overdue_ms = overdue_ms > 0 ? (uint64_t) overdue_ms : 0;
+    state.log_reach_ms = self->shipper.reach_ms;
+    state.is_log_behind = backup_shipper_is_behind (&self->shipper);
+    state.lacks_upload |= self->shipper.lacks_upload;
+    state.is_failing |= state.lacks_upload || state.is_log_behind;
+    state.is_broken = self->lacks_directory || self->has_failed;
+    return state;
+}
+
+int backup_schedule_stop (backup_schedule_t *self)
+{
+    const int64_t deadline_ms = s_now_ms (self) + STOP_MS;
+    pthread_mutex_lock (&self->lock);
+    *self->options.is_stopping = true;
+    pthread_cond_broadcast (&self->changed);
+    while (!self->has_ended && s_now_ms (self) < deadline_ms) {
+        s_nap (self, deadline_ms);
+    }
+    const bool has_ended = self->has_ended;
+    pthread_mutex_unlock (&self->lock);
+    if (!has_ended) {
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "not waiting for the file system of %s; the next start cleans up there",
+                     self->options.directory);
+        return DT_ERR_TIMEOUT;
+    }
+    pthread_join (self->thread, NULL);
+    s_free (self);
+    return 0;
+}
