@@ -6,7 +6,7 @@ find_package (Threads REQUIRED)
 # also run under ThreadSanitizer.
 set_target_properties (Threads::Threads PROPERTIES INTERFACE_DT_THREADS ON COMPATIBLE_INTERFACE_BOOL DT_THREADS)
 
-# Only dtkv/config needs C++. A project that fetches this one can do without, and has only the libraries then.
+# Only dtkv/service/config needs C++. A project that fetches this one can do without, and has only the libraries then.
 if (NOT DT_CLIENT_ONLY AND NOT DT_ENGINE_ONLY)
     if (NOT PROJECT_IS_TOP_LEVEL)
         include (CheckLanguage)

@@ -1,12 +1,12 @@
-// documents - helpers for the tests and fuzz targets of dtkv/config.
+// documents - helpers for the tests and fuzz targets of dtkv/service/config.
 
 #ifndef DOCUMENTS_H
 #define DOCUMENTS_H
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
-#include "dtkv/config/config_format.h"
-#include "dtkv/config/config_keys.h"
+#include "dtkv/service/config/config_format.h"
+#include "dtkv/service/config/config_keys.h"
 
 #define COUNT_OF(array) ((int) (sizeof (array) / sizeof *(array)))
 

@@ -1,6 +1,6 @@
 // Any bytes in every format: they are refused, or no round trip changes the document.
 
-#include "dtkv/config/config_format.h"
+#include "dtkv/service/config/config_format.h"
 #include "tests/config/documents.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

@@ -1,6 +1,6 @@
 // A YAML list of a schema and documents: each check ends with one of its three results.
 
-#include "dtkv/config/config_schema.h"
+#include "dtkv/service/config/config_schema.h"
 #include "tests/config/documents.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

@@ -1,6 +1,6 @@
 // Any bytes as a template: it is rendered, or it fails without output.
 
-#include "dtkv/config/config_template.h"
+#include "dtkv/service/config/config_template.h"
 #include "tests/config/documents.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

@@ -4,8 +4,8 @@
 
 #include "base/dt_error.h"
 #include "base/dt_random.h"
-#include "dtkv/config/config_cost.h"
-#include "dtkv/config/config_format.h"
+#include "dtkv/service/config/config_cost.h"
+#include "dtkv/service/config/config_format.h"
 #include "dtkv/service/service_json.h"
 #include "dtkv/service/tree/document_changes.h"
 #include "dtkv/service/tree/document_types.h"

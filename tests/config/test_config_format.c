@@ -1,6 +1,6 @@
 // Reading and writing each format. Documents are given as YAML.
 
-#include "dtkv/config/config_format.h"
+#include "dtkv/service/config/config_format.h"
 #include "tests/config/documents.h"
 #include "tests/run_suite.h"
 

@@ -1,6 +1,6 @@
 // Documents as keys. Keys are given as lines of path=value.
 
-#include "dtkv/config/config_keys.h"
+#include "dtkv/service/config/config_keys.h"
 #include "tests/config/documents.h"
 #include "tests/run_suite.h"
 

@@ -1,6 +1,6 @@
 // Checking against JSON Schemas. Schemas and documents are given as YAML.
 
-#include "dtkv/config/config_schema.h"
+#include "dtkv/service/config/config_schema.h"
 #include "tests/config/documents.h"
 #include "tests/run_suite.h"
 

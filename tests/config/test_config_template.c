@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dtkv/config/config_template.h"
+#include "dtkv/service/config/config_template.h"
 #include "tests/config/documents.h"
 #include "tests/run_suite.h"
 

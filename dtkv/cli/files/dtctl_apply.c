@@ -8,7 +8,7 @@
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/files/dtctl_load.h"
-#include "dtkv/config/config_schema.h"
+#include "dtkv/service/config/config_schema.h"
 #include "dtkv/service/tree/document_apply.h"
 
 enum { SESSION_MS = 30000 };

@@ -4,7 +4,7 @@
 #define DTCTL_LOAD_H
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/config/config_format.h"
+#include "dtkv/service/config/config_format.h"
 
 // An int is 0, or an exit code after complaining.
 

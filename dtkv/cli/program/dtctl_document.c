@@ -1,6 +1,6 @@
 #include "dtkv/cli/program/dtctl_document.h"
 
-#include "dtkv/config/config_keys.h"
+#include "dtkv/service/config/config_keys.h"
 
 typedef struct {
     dt_buffer_t path;          // Of the directory that is being updated.

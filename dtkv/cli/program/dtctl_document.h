@@ -7,7 +7,7 @@
 #define DTCTL_DOCUMENT_H
 
 #include "dtkv/client/mirror/client_view.h"
-#include "dtkv/config/config_value.h"
+#include "dtkv/service/config/config_value.h"
 
 // A zeroed document is empty.
 typedef struct {

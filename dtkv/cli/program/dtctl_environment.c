@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "dtkv/client/mirror/client_tree.h"
-#include "dtkv/config/config_secrets.h"
+#include "dtkv/service/config/config_secrets.h"
 
 // Linux refuses a longer variable, and with the default stack size 2 MiB for all variables and
 // arguments. A restart would find that out only after it has stopped the program.

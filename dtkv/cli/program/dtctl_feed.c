@@ -15,8 +15,8 @@
 #include "dtkv/cli/program/dtctl_pace.h"
 #include "dtkv/client/coordination/client_thread.h"
 #include "dtkv/client/mirror/client_view.h"
-#include "dtkv/config/config_keys.h"
-#include "dtkv/config/config_secrets.h"
+#include "dtkv/service/config/config_keys.h"
+#include "dtkv/service/config/config_secrets.h"
 #include "transport/protocol/protocol_index.h"
 
 #define S_LEFT_OUT "(this secret is not cached)"

@@ -10,7 +10,7 @@
 #include "dtkv/cli/program/dtctl_draft.h"
 #include "dtkv/cli/program/dtctl_layers.h"
 #include "dtkv/cli/program/dtctl_notice.h"
-#include "dtkv/config/config_value.h"
+#include "dtkv/service/config/config_value.h"
 
 typedef struct dtctl_feed dtctl_feed_t;
 

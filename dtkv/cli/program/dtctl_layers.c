@@ -9,8 +9,8 @@
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/mirror/client_view.h"
-#include "dtkv/config/config_layer.h"
-#include "dtkv/config/config_repeats.h"
+#include "dtkv/service/config/config_layer.h"
+#include "dtkv/service/config/config_repeats.h"
 #include "dtkv/service/tree/document_secrets.h"
 
 typedef struct {

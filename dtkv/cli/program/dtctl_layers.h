@@ -8,7 +8,7 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/client/dt_client_mirror.h"
-#include "dtkv/config/config_value.h"
+#include "dtkv/service/config/config_value.h"
 
 enum { DTCTL_LAYERS_MAX = 16 };
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/config/config_repeats.h"
+#include "dtkv/service/config/config_repeats.h"
 
 #define S_MASK "********"
 

@@ -23,7 +23,7 @@
 #include "dtkv/cli/program/dtctl_notice.h"
 #include "dtkv/cli/program/dtctl_preview.h"
 #include "dtkv/cli/run/dtctl_child.h"
-#include "dtkv/config/config_secrets.h"
+#include "dtkv/service/config/config_secrets.h"
 
 #define S_UNCHANGED "; no file was changed"
 

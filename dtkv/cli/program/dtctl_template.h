@@ -6,7 +6,7 @@
 #ifndef DTCTL_TEMPLATE_H
 #define DTCTL_TEMPLATE_H
 
-#include "dtkv/config/config_template.h"
+#include "dtkv/service/config/config_template.h"
 
 typedef struct {
     const char *file;          // Borrowed. Its name in errors.

@@ -3,7 +3,7 @@
 #ifndef CONSOLE_FILE_H
 #define CONSOLE_FILE_H
 
-#include "dtkv/config/config_format.h"
+#include "dtkv/service/config/config_format.h"
 #include "dtkv/console/api/console_caller.h"
 
 // Set the format with a name. Returns false after answering.

@@ -9,7 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_base64.h"
 #include "base/dt_text.h"
-#include "dtkv/config/config_value.h"
+#include "dtkv/service/config/config_value.h"
 #include "dtkv/console/api/console_json.h"
 #include "transport/protocol/msgpack_writer.h"
 

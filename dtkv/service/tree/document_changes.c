@@ -8,11 +8,11 @@
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
-#include "dtkv/config/config_format.h"
-#include "dtkv/config/config_keys.h"
-#include "dtkv/config/config_order.h"
-#include "dtkv/config/config_repeats.h"
-#include "dtkv/config/config_secrets.h"
+#include "dtkv/service/config/config_format.h"
+#include "dtkv/service/config/config_keys.h"
+#include "dtkv/service/config/config_order.h"
+#include "dtkv/service/config/config_repeats.h"
+#include "dtkv/service/config/config_secrets.h"
 #include "dtkv/service/tree/document_types.h"
 
 enum { PATH_SHOWN_MAX = 200 };

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/config/config_cost.h"
-#include "dtkv/config/config_format.h"
-#include "dtkv/config/config_keys.h"
+#include "dtkv/service/config/config_cost.h"
+#include "dtkv/service/config/config_format.h"
+#include "dtkv/service/config/config_keys.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_types.h"
 

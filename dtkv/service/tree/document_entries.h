@@ -4,7 +4,7 @@
 #define DOCUMENT_ENTRIES_H
 
 #include "dtkv/client/dt_client_types.h"
-#include "dtkv/config/config_value.h"
+#include "dtkv/service/config/config_value.h"
 #include "dtkv/service/service_caller.h"
 
 // As much as a configuration file can have.

@@ -2,8 +2,8 @@
 
 #include "dtkv/client/calls/client_types_cache.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "dtkv/config/config_cost.h"
-#include "dtkv/config/config_format.h"
+#include "dtkv/service/config/config_cost.h"
+#include "dtkv/service/config/config_format.h"
 #include "dtkv/service/service_retry.h"
 
 enum {

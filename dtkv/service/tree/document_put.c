@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "dtkv/client/calls/client_types_cache.h"
-#include "dtkv/config/config_format.h"
-#include "dtkv/config/config_repeats.h"
+#include "dtkv/service/config/config_format.h"
+#include "dtkv/service/config/config_repeats.h"
 #include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/txn_marker.h"
 #include "transport/protocol/protocol_scalar.h"

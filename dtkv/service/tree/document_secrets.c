@@ -6,8 +6,8 @@
 #include "dtkv/client/calls/client_diff.h"
 #include "dtkv/client/calls/client_past.h"
 #include "dtkv/client/dt_client_watch.h"
-#include "dtkv/config/config_cost.h"
-#include "dtkv/config/config_repeats.h"
+#include "dtkv/service/config/config_cost.h"
+#include "dtkv/service/config/config_repeats.h"
 #include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_past.h"
 

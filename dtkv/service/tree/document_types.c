@@ -5,7 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_types_cache.h"
-#include "dtkv/config/config_cost.h"
+#include "dtkv/service/config/config_cost.h"
 
 void document_map_set (json_t **map, dt_bytes_t name, json_t *value)
 {
