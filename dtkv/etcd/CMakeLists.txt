@@ -28,7 +28,7 @@ dt_need (SODIUM libsodium)
 
 # The API's messages: proto/X.proto becomes proto/X.pb-c.h.
 foreach (name authpb dongtingpb etcdserverpb healthpb leasepb mvccpb userspb v3electionpb v3lockpb)
-    set (proto dtkv/etcd/proto/${name})
+    set (proto dtkv/service/etcd/proto/${name})
     set (made ${PROJECT_BINARY_DIR}/${proto}.pb-c.c ${PROJECT_BINARY_DIR}/${proto}.pb-c.h)
     add_custom_command (OUTPUT ${made} DEPENDS ${PROJECT_SOURCE_DIR}/${proto}.proto VERBATIM
         COMMAND ${DT_PROTOC_C} -I${PROJECT_SOURCE_DIR} --c_out=${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/${proto}.proto)

@@ -41,7 +41,7 @@ class Messages:
                 "protoc",
                 f"-I{ROOT}",
                 f"--python_out={workspace.path}",
-                *(os.path.join(ROOT, f"dtkv/etcd/proto/{name}.proto") for name in FILES),
+                *(os.path.join(ROOT, f"dtkv/service/etcd/proto/{name}.proto") for name in FILES),
             ],
             check=True,
         )

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_arena.h"
 #include "dtkv/etcd/rpc/etcd_json.h"
 #include "dtkv/etcd/rpc/etcd_shape.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_random.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_arena.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
 #include "dtkv/etcd/rpc/etcd_http_head.h"

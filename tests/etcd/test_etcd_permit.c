@@ -10,9 +10,9 @@
 #include "dtkv/etcd/auth/etcd_permit.h"
 #include "dtkv/etcd/auth/etcd_token.h"
 #include "dtkv/etcd/auth/etcd_users_loss.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
-#include "dtkv/etcd/proto/v3electionpb.pb-c.h"
-#include "dtkv/etcd/proto/v3lockpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/v3electionpb.pb-c.h"
+#include "dtkv/service/etcd/proto/v3lockpb.pb-c.h"
 #include "tests/run_suite.h"
 
 enum { DONE = -1, NOW_S = 1000000 };

@@ -8,7 +8,7 @@
 #define ETCD_CONTENDER_H
 
 #include "dtkv/etcd/api/etcd_unary.h"
-#include "dtkv/etcd/proto/v3electionpb.pb-c.h"
+#include "dtkv/service/etcd/proto/v3electionpb.pb-c.h"
 
 // A request for the whole queue of this name, sorted by creation, but in no direction yet. It points into
 // `keys`, which is the caller's and empty.

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "dtkv/etcd/proto/healthpb.pb-c.h"
+#include "dtkv/service/etcd/proto/healthpb.pb-c.h"
 
 // Watch would answer again if the status changed, which it does only when the gateway ends, and the call
 // with it.

@@ -2,7 +2,7 @@
 
 #include "dtkv/etcd/api/etcd_contender.h"
 #include "dtkv/etcd/api/etcd_methods.h"
-#include "dtkv/etcd/proto/v3lockpb.pb-c.h"
+#include "dtkv/service/etcd/proto/v3lockpb.pb-c.h"
 
 static void s_reply_locked (const etcd_unary_t *unary, V3electionpb__LeaderKey *first,
                             uint64_t revision)

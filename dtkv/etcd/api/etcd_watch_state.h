@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 // Stands for no watch: one that was not made, or all of the stream.
 #define ETCD_WATCH_NONE (-1)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 static const char s_part[] = "audit"; // in log lines
 

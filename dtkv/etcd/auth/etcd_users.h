@@ -7,7 +7,7 @@
 #define ETCD_USERS_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/etcd/proto/userspb.pb-c.h"
+#include "dtkv/service/etcd/proto/userspb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 
 #define ETCD_ROOT "root" // the name of both the user and the role

@@ -7,7 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_list.h"
 #include "dtkv/etcd/rpc/etcd_shape.h"

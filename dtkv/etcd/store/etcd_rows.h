@@ -7,7 +7,7 @@
 #define ETCD_ROWS_H
 
 #include "dtkv/client/dt_client.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 typedef struct {
     Etcdserverpb__RangeRequest request; // a copy without its keys, which are not used

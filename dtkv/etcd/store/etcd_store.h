@@ -17,7 +17,7 @@
 #include "base/dt_buffer.h"
 #include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
 #include "dtkv/etcd/store/etcd_head.h"
 

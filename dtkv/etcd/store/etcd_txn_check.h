@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 
 // The operations of both branches, those for success first. NULL: there are no more.

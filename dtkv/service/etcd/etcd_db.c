@@ -7,7 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/etcd/proto/leasepb.pb-c.h"
+#include "dtkv/service/etcd/proto/leasepb.pb-c.h"
 
 enum {
     REVISION_BYTES = 17,

@@ -9,7 +9,7 @@
 #ifndef ETCD_DB_H
 #define ETCD_DB_H
 
-#include "dtkv/etcd/proto/mvccpb.pb-c.h"
+#include "dtkv/service/etcd/proto/mvccpb.pb-c.h"
 #include "dtkv/service/etcd/bolt.h"
 
 typedef struct {

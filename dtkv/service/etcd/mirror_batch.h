@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "base/dt_piece.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/etcd/etcd_remote.h"
 
 enum {

@@ -4,7 +4,7 @@
 #define MIRROR_CURSOR_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/etcd/etcd_db.h"
 #include "dtkv/service/etcd/etcd_remote.h"
 

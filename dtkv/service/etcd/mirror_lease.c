@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/service_retry.h"
 
 enum {

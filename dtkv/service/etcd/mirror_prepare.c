@@ -7,8 +7,8 @@
 
 #include <sodium.h>
 
-#include "dtkv/etcd/proto/dongtingpb.pb-c.h"
-#include "dtkv/etcd/proto/healthpb.pb-c.h"
+#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
+#include "dtkv/service/etcd/proto/healthpb.pb-c.h"
 #include "dtkv/service/etcd/etcd_mirror.h"
 #include "dtkv/service/etcd/mirror_cursor.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/etcd/proto/dongtingpb.pb-c.h"
+#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/service/etcd/mirror_cursor.h"
 
 // Ask through etcd's own API, so that an etcd whose revision was raised by hand counts too.

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-// The tags of the first fields of Table in dtkv/etcd/proto/userspb.proto.
+// The tags of the first fields of Table in dtkv/service/etcd/proto/userspb.proto.
 enum { TAG_FORMAT = 0x08, TAG_REVISION = 0x10, TAG_TOKEN_KEY = 0x1a, TAG_USER = 0x22 };
 enum { TOKEN_KEY_BYTES = 32, VARINT_MORE = 0x80 };
 
