@@ -1,5 +1,5 @@
 # The store. A part that is not there yet is left out.
-set (parts core service/config cluster/catalog cluster/reconciler cluster/crossing service/backup client service etcd service/etcd console cli bench)
+set (parts core service/config cluster/catalog cluster/reconciler cluster/crossing service/backup client service etcd service/etcd server/console cli bench)
 if (DT_ENGINE_ONLY)
     set (parts core)
 endif ()

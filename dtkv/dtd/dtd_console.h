@@ -3,7 +3,7 @@
 #ifndef DTD_CONSOLE_H
 #define DTD_CONSOLE_H
 
-#include "dtkv/console/console.h"
+#include "dtkv/server/console/console.h"
 #include "dtkv/node/node.h"
 
 // Check what the settings alone do not show: that the certificate and its key can be used.

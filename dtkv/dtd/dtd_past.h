@@ -6,7 +6,7 @@
 #ifndef DTD_PAST_H
 #define DTD_PAST_H
 
-#include "dtkv/console/api/console_trends.h"
+#include "dtkv/server/console/api/console_trends.h"
 #include "dtkv/node/node.h"
 
 typedef struct dtd_past dtd_past_t;

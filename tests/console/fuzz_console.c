@@ -5,10 +5,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/console/api/console_condition.h"
-#include "dtkv/console/api/console_guard.h"
-#include "dtkv/console/api/console_json.h"
-#include "dtkv/console/api/console_path.h"
+#include "dtkv/server/console/api/console_condition.h"
+#include "dtkv/server/console/api/console_guard.h"
+#include "dtkv/server/console/api/console_json.h"
+#include "dtkv/server/console/api/console_path.h"
 #include "dtkv/service/service_json.h"
 #include "transport/http/http_reader.h"
 

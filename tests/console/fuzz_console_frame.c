@@ -1,8 +1,8 @@
 // fuzz_console_frame - any bytes as a request of the simple ZeroMQ interface.
 
 #include "base/dt_assert.h"
-#include "dtkv/console/zmq/console_frame.h"
-#include "dtkv/console/zmq/console_msgpack.h"
+#include "dtkv/server/console/zmq/console_frame.h"
+#include "dtkv/server/console/zmq/console_msgpack.h"
 #include "transport/protocol/protocol_simple.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

@@ -9,7 +9,7 @@ import { saveValue } from './editing.js';
 const [program, address] = process.argv.slice(2);
 const { browser, context } = await launch(program);
 for (const ending of ['js', 'css']) {
-  const file = new URL(`../../dtkv/console/plain_editor/editor.${ending}`, import.meta.url);
+  const file = new URL(`../../dtkv/server/console/plain_editor/editor.${ending}`, import.meta.url);
   await context.route(`**/codemirror.${ending}`, (route) =>
     route.fulfill({ path: fileURLToPath(file) }),
   );

@@ -3,13 +3,13 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/console/api/console_condition.h"
-#include "dtkv/console/api/console_guard.h"
-#include "dtkv/console/api/console_json.h"
-#include "dtkv/console/api/console_names.h"
-#include "dtkv/console/api/console_path.h"
-#include "dtkv/console/api/console_samples.h"
-#include "dtkv/console/api/console_trends.h"
+#include "dtkv/server/console/api/console_condition.h"
+#include "dtkv/server/console/api/console_guard.h"
+#include "dtkv/server/console/api/console_json.h"
+#include "dtkv/server/console/api/console_names.h"
+#include "dtkv/server/console/api/console_path.h"
+#include "dtkv/server/console/api/console_samples.h"
+#include "dtkv/server/console/api/console_trends.h"
 #include "dtkv/service/service_json.h"
 #include "tests/run_suite.h"
 

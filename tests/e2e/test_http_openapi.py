@@ -1,4 +1,4 @@
-"""The OpenAPI description (dtkv/console/page/openapi.yaml) agrees with the server.
+"""The OpenAPI description (dtkv/server/console/page/openapi.yaml) agrees with the server.
 
 If you add a route, a parameter or a field, describe it there and use it in one of the tours below.
 """
@@ -18,7 +18,7 @@ from openapi import Client, Description
 from helpers.console import Http
 from helpers.http_api import HOUR_MS, PORT
 
-CONSOLE = Path(lib.ROOT, "dtkv/console")
+CONSOLE = Path(lib.ROOT, "dtkv/server/console")
 SOURCE = (CONSOLE / "page/openapi.yaml").read_bytes()
 DOCUMENT = yaml.load(SOURCE, yaml.CSafeLoader)
 

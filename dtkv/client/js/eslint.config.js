@@ -28,7 +28,7 @@ export default [
     },
   },
   {
-    files: ['dtkv/console/page/*.js'],
+    files: ['dtkv/server/console/page/*.js'],
     languageOptions: {
       globals: globals(
         'Blob',

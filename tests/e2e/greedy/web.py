@@ -17,7 +17,7 @@ from openapi import Description, encode
 
 from greedy.scene import COUNT, HOUR_MS, JOBS, MIB, SIZE, Scene
 
-_SOURCE = Path(lib.ROOT, "dtkv/console/page/openapi.yaml").read_bytes()
+_SOURCE = Path(lib.ROOT, "dtkv/server/console/page/openapi.yaml").read_bytes()
 DESCRIPTION = Description(yaml.load(_SOURCE, yaml.CSafeLoader))
 
 FORBIDDEN = re.compile(
