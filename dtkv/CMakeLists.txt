@@ -25,19 +25,19 @@ if (NOT TARGET dt_node)
 endif ()
 
 # The offline tool. Scripts expect it in the folder of the storage layer.
-dt_program (dtutl SOURCES dtutl/dtutl_main.c LINK dt_dtutl dt_dtkv_core)
+dt_program (dtutl SOURCES server/dtutl/dtutl_main.c LINK dt_dtutl dt_dtkv_core)
 set_target_properties (dtutl PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/storage)
 dt_install_program (dtutl 8 "look at the files of a node that does not run")
 
 # The node process.
-dt_library (dt_dtd_text SOURCES dtd/dtd_environment.c LINK dt_base)
+dt_library (dt_dtd_text SOURCES server/dtd/dtd_environment.c LINK dt_base)
 dt_program (dtd
-    SOURCES dtd/dtd_backup.c dtd/dtd_backup_source.c dtd/dtd_extras.c dtd/dtd_metrics_cluster.c
-            dtd/dtd.c dtd/dtd_config.c dtd/dtd_console.c dtd/dtd_gate.c dtd/dtd_http.c dtd/dtd_log.c dtd/dtd_metrics.c
-            dtd/dtd_census.c dtd/dtd_first_rules.c dtd/dtd_rejoin.c
-            dtd/dtd_metrics_topics.c dtd/dtd_notify.c dtd/dtd_past.c dtd/dtd_pid_file.c dtd/dtd_reach.c dtd/dtd_report.c dtd/dtd_settings.c
-            dtd/dtd_getpid.c dtd/dtd_help.c
+    SOURCES server/dtd/dtd_backup.c server/dtd/dtd_backup_source.c server/dtd/dtd_extras.c server/dtd/dtd_metrics_cluster.c
+            server/dtd/dtd.c server/dtd/dtd_config.c server/dtd/dtd_console.c server/dtd/dtd_gate.c server/dtd/dtd_http.c server/dtd/dtd_log.c server/dtd/dtd_metrics.c
+            server/dtd/dtd_census.c server/dtd/dtd_first_rules.c server/dtd/dtd_rejoin.c
+            server/dtd/dtd_metrics_topics.c server/dtd/dtd_notify.c server/dtd/dtd_past.c server/dtd/dtd_pid_file.c server/dtd/dtd_reach.c server/dtd/dtd_report.c server/dtd/dtd_settings.c
+            server/dtd/dtd_getpid.c server/dtd/dtd_help.c
     LINK dt_node dt_backup dt_client dt_console dt_http dt_dtd_text)
 dt_install_program (dtd 8 "a node that keeps a replicated tree of keys and values")
 
-install (FILES dtd/dongting.service COMPONENT programs DESTINATION lib/systemd/system)
+install (FILES server/dtd/dongting.service COMPONENT programs DESTINATION lib/systemd/system)

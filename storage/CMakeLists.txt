@@ -72,7 +72,7 @@ if (DT_ENGINE_ONLY)
     return ()
 endif ()
 
-# Offline inspection of a stopped node's data directory. The program itself is in dtkv/dtutl.
+# Offline inspection of a stopped node's data directory. The program itself is in dtkv/server/dtutl.
 dt_need (JANSSON jansson)
 dt_library (dt_dtutl
     SOURCES dtutl/dtutl.c dtutl/dtutl_index.c dtutl/dtutl_log.c dtutl/dtutl_output.c dtutl/dtutl_state.c dtutl/dtutl_vfs.c

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/dt_zpl.h"
-#include "dtkv/dtd/dtd_environment.h"
+#include "dtkv/server/dtd/dtd_environment.h"
 #include "dtkv/node/node_metrics_names.h"
 #include "tests/run_suite.h"
 #include "transport/http/http_metrics.h"

@@ -104,7 +104,7 @@ dt_library (dt_sim_all
             sim_all_revive.c
             sim_all_imports.c sim_all_topics.c sim_all_types.c
             sim_coverage.c sim_generator.c sim_generator_rules.c sim_generator_words.c sim_generator_write.c
-            sim_origins.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
+            sim_origins.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/server/dtd/dtd_backup_source.c
     LINK dt_sim_access dt_sim_cross dt_sim_ledger dt_sim_plans dt_service)
 
 # The simulator, and the same with planted bugs.
