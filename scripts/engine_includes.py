@@ -7,12 +7,12 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-LIST = "dtkv/node/engine/includes.txt"
+LIST = "dtkv/server/node/engine/includes.txt"
 
 # The engine's files in dtkv. The layers below it cannot include the store at all.
 FILES = (
     "dtkv/node/*.[ch]",
-    "dtkv/node/engine/*.[ch]",
+    "dtkv/server/node/engine/*.[ch]",
     "dtkv/core/machine/session_*.[ch]",
     "dtkv/core/machine/rules_*.[ch]",
 )

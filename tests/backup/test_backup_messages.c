@@ -11,7 +11,7 @@
 #include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/service/backup/backup_save.h"
-#include "dtkv/node/restore/node_restore.h"
+#include "dtkv/server/restore/node_restore.h"
 #include "storage/node/data_dir.h"
 #include "storage/topic/topic_check.h"
 #include "storage/topic/topic_file.h"

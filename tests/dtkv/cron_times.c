@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "dtkv/core/modules/topics/dtkv_schedule.h"
-#include "dtkv/node/zones/node_zones.h"
+#include "dtkv/server/zones/node_zones.h"
 
 int main (void)
 {

@@ -4,7 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/node/zones/node_tzif.h"
+#include "dtkv/server/zones/node_tzif.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

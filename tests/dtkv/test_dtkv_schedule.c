@@ -8,7 +8,7 @@
 #include "base/dt_level.h"
 #include "dtkv/core/modules/topics/dtkv_schedule_ops.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/node/zones/node_zones.h"
+#include "dtkv/server/zones/node_zones.h"
 #include "storage/storage_bytes.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

@@ -6,7 +6,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_audit.h"
-#include "dtkv/node/audit/node_audit_progress.h"
+#include "dtkv/server/audit/node_audit_progress.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
-#include "dtkv/node/audit/node_acts.h"
+#include "dtkv/server/audit/node_acts.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_catalog.h"
 

@@ -16,8 +16,8 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "base/dt_sorted.h"
-#include "dtkv/node/audit/node_audit.h"
-#include "dtkv/node/audit/node_audit_progress.h"
+#include "dtkv/server/audit/node_audit.h"
+#include "dtkv/server/audit/node_audit_progress.h"
 #include "tests/run_suite.h"
 
 #define FIRST                                                                                      \

@@ -3,7 +3,7 @@
 #include <check.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/node/restore/node_placement.h"
+#include "dtkv/server/restore/node_placement.h"
 #include "tests/run_suite.h"
 
 // Members are written as digits: the voters, and after a "+" the observers. Groups are separated by

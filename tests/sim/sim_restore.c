@@ -8,7 +8,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/node/restore/node_restore.h"
+#include "dtkv/server/restore/node_restore.h"
 #include "storage/node/data_dir.h"
 #include "tests/sim/sim_database.h"
 

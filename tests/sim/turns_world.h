@@ -10,7 +10,7 @@
 #define TURNS_WORLD_H
 
 #include "base/dt_planted.h"
-#include "dtkv/node/audit/node_acts.h"
+#include "dtkv/server/audit/node_acts.h"
 #include "tests/sim/sim_node.h"
 #include "transport/protocol/protocol_operation.h"
 

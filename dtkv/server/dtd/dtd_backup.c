@@ -13,7 +13,7 @@
 #include "dtkv/service/backup/backup_store.h"
 #include "dtkv/service/backup/backup_until.h"
 #include "dtkv/server/dtd/dtd_backup_source.h"
-#include "dtkv/node/restore/node_restore.h"
+#include "dtkv/server/restore/node_restore.h"
 #include "transport/security/curve_key_read.h"
 
 struct dtd_backup {

@@ -7,7 +7,7 @@
 #define DTD_PAST_H
 
 #include "dtkv/server/console/api/console_trends.h"
-#include "dtkv/node/node.h"
+#include "dtkv/server/node/node.h"
 
 typedef struct dtd_past dtd_past_t;
 

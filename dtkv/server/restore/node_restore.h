@@ -1,0 +1,40 @@
+// node_restore - makes the data directory of a new cluster's node out of a backup.
+//
+// Every node of the new cluster is given the same backup and, by its settings, the same members and
+// cluster-id; then they are started as ever. The new cluster has a number of its own, so that nodes
+// of the old one that still run are strangers to it. Indexes go on at least NODE_RESTORE_STEP above
+// the backup's: no index that the old cluster ever gave to a client, after the backup was taken, too,
+// names something else in the new one, and who watched is told what it missed.
+//
+// Of a directory all groups are restored, also those that the settings do not name, unless
+// config->restores_named_only. The log names each group that is left out. Of a backup directory, a node
+// gets only the groups that node_placement.h gives it.
+//
+// A directory with a manifest is checked against it before anything is written.
+//
+// `salvage`: the backup may be a damaged data directory; what stands before the damage is brought
+// back, and the log says what is lost. A backup of any kind may then also lack messages of topics.
+
+#ifndef NODE_RESTORE_H
+#define NODE_RESTORE_H
+
+#include "dtkv/server/node/node_config.h"
+#include "raft/core/raft_origin.h"
+#include "storage/vfs/vfs.h"
+
+#define NODE_RESTORE_STEP RAFT_RESTORE_STEP
+
+// Fill the data directory of the settings, which must be empty or missing. The backup may come
+// through a pipe, or from standard input: `-`. A crash, or an error, leaves a directory that no
+// node starts with. Errors are logged with the remedy: those of node_backup_load and of the disk;
+// DT_ERR_INVALID: the settings do not fit; DT_ERR_FOREIGN: the directory is not empty;
+// DT_ERR_NOT_FOUND: the backup lacks a group that the settings name or a mount point leads to.
+// Without `salvage`, so does a doubtful backup, but a node can then start with the directory.
+int node_restore (const node_config_t *config, const char *backup, bool salvage,
+                  const dt_env_t *env);
+
+// The same with a directory that is there, as the root of a vfs.
+int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *backup, bool salvage,
+                       const dt_env_t *env);
+
+#endif // NODE_RESTORE_H
