@@ -22,7 +22,7 @@ dt_library (dt_ctl SOURCES ${tested} LINK dt_service dt_protocol dt_storage_posi
 
 file (GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 list (REMOVE_ITEM sources ${tested})
-list (FILTER sources EXCLUDE REGEX "^etcd/")
+list (FILTER sources EXCLUDE REGEX "^(bench|etcd)/")
 
 set_property (DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS prepare/install)
 file (READ prepare/install script HEX)

@@ -17,7 +17,7 @@
 
 #include "base/dt_histogram.h"
 #include "base/dt_memory.h"
-#include "dtkv/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_process.h"
 #include "tests/bench/bare_dialect.h"
 
 enum {

@@ -20,9 +20,9 @@
 
 #include "base/dt_histogram.h"
 #include "base/dt_memory.h"
-#include "dtkv/bench/dtbench_dealers.h"
-#include "dtkv/bench/dtbench_process.h"
-#include "dtkv/bench/dtbench_work.h"
+#include "dtkv/cli/bench/dtbench_dealers.h"
+#include "dtkv/cli/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_work.h"
 #include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/watch/dtkv_watch.h"

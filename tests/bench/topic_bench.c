@@ -12,7 +12,7 @@
 #include "base/dt_histogram.h"
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
-#include "dtkv/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_process.h"
 
 enum { NODES_MAX = 9, WORKERS_MAX = 2, BATCH = 1000, HEAD_BYTES = sizeof (uint64_t) };
 

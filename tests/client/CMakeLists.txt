@@ -63,7 +63,7 @@ target_compile_definitions (test_client_path PRIVATE
     DT_SHARED_CASES="${PROJECT_SOURCE_DIR}/tests/clients/documents.json")
 dt_test (test_client_frame SOURCES test_client_frame.c LINK dt_client)
 dt_test (test_client_types SOURCES test_client_types.c LINK dt_client)
-if (EXISTS ${PROJECT_SOURCE_DIR}/dtkv/bench/CMakeLists.txt)
+if (EXISTS ${PROJECT_SOURCE_DIR}/dtkv/cli/bench/CMakeLists.txt)
     dt_test (test_bench SOURCES test_bench.c LINK dt_client_fixture dt_bench dt_client)
 endif ()
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "dtkv/bench/dtbench_probe.h"
-#include "dtkv/bench/dtbench_process.h"
-#include "dtkv/bench/dtbench_work.h"
+#include "dtkv/cli/bench/dtbench_probe.h"
+#include "dtkv/cli/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_work.h"
 #include "tests/client/client_fixture.h"
 
 static dt_histogram_t latencies;

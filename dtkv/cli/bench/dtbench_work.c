@@ -3,7 +3,7 @@
 // In the closed loop every request in flight is a token that submits its successor from its own
 // callback, on the client's I/O thread: no other thread stands in the way of a measurement.
 
-#include "dtkv/bench/dtbench_work.h"
+#include "dtkv/cli/bench/dtbench_work.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_process.h"
 
 enum {
     PATH_BYTES = 40,

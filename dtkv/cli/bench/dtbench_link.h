@@ -3,7 +3,7 @@
 #ifndef DTBENCH_LINK_H
 #define DTBENCH_LINK_H
 
-#include "dtkv/bench/dtbench_options.h"
+#include "dtkv/cli/bench/dtbench_options.h"
 #include "transport/protocol/protocol_reply.h"
 
 typedef struct {

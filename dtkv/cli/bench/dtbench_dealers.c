@@ -1,4 +1,4 @@
-#include "dtkv/bench/dtbench_dealers.h"
+#include "dtkv/cli/bench/dtbench_dealers.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -11,7 +11,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_process.h"
 #include "transport/resolver.h"
 #include "transport/security/curve_zmq.h"
 #include "transport/security/key_file_posix.h"

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/dt_streams_posix.h"
-#include "dtkv/bench/dtbench_bystander.h"
-#include "dtkv/bench/dtbench_report.h"
+#include "dtkv/cli/bench/dtbench_bystander.h"
+#include "dtkv/cli/bench/dtbench_report.h"
 
 static void s_sleep_until (uint64_t until_ns)
 {

@@ -1,4 +1,4 @@
-#include "dtkv/bench/dtbench_options.h"
+#include "dtkv/cli/bench/dtbench_options.h"
 
 #include <errno.h>
 #include <getopt.h>

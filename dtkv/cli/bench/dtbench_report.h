@@ -3,9 +3,9 @@
 #ifndef DTBENCH_REPORT_H
 #define DTBENCH_REPORT_H
 
-#include "dtkv/bench/dtbench_probe.h"
-#include "dtkv/bench/dtbench_process.h"
-#include "dtkv/bench/dtbench_work.h"
+#include "dtkv/cli/bench/dtbench_probe.h"
+#include "dtkv/cli/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_work.h"
 
 typedef struct {
     const dtbench_options_t *options;

@@ -1,4 +1,4 @@
-#include "dtkv/bench/dtbench_link.h"
+#include "dtkv/cli/bench/dtbench_link.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/bench/dtbench_dealers.h"
+#include "dtkv/cli/bench/dtbench_dealers.h"
 #include "dtkv/client/dt_client.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"

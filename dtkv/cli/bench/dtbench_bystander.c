@@ -1,4 +1,4 @@
-#include "dtkv/bench/dtbench_bystander.h"
+#include "dtkv/cli/bench/dtbench_bystander.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -10,8 +10,8 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_streams_posix.h"
-#include "dtkv/bench/dtbench_jobs.h"
-#include "dtkv/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_jobs.h"
+#include "dtkv/cli/bench/dtbench_process.h"
 #include "dtkv/client/dt_client.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/key_file_posix.h"

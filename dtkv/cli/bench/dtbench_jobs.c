@@ -1,4 +1,4 @@
-#include "dtkv/bench/dtbench_jobs.h"
+#include "dtkv/cli/bench/dtbench_jobs.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/bench/dtbench_dealers.h"
-#include "dtkv/bench/dtbench_process.h"
-#include "dtkv/bench/dtbench_work.h"
+#include "dtkv/cli/bench/dtbench_dealers.h"
+#include "dtkv/cli/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_work.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"

@@ -6,7 +6,7 @@
 #ifndef DTBENCH_BYSTANDER_H
 #define DTBENCH_BYSTANDER_H
 
-#include "dtkv/bench/dtbench_options.h"
+#include "dtkv/cli/bench/dtbench_options.h"
 
 // Run the jobs that the options select, and print a result for each. Returns dtbench's exit code.
 int dtbench_bystander_run (const dtbench_options_t *options);

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/bench/dtbench_work.h"
+#include "dtkv/cli/bench/dtbench_work.h"
 
 void dtbench_worker_init (dtbench_worker_t *self, const dtbench_options_t *options,
                           _Atomic (uint32_t) *phase, uint32_t number)

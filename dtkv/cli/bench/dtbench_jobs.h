@@ -6,7 +6,7 @@
 #ifndef DTBENCH_JOBS_H
 #define DTBENCH_JOBS_H
 
-#include "dtkv/bench/dtbench_link.h"
+#include "dtkv/cli/bench/dtbench_link.h"
 
 #define DTBENCH_JOBS_ROOT "benchmark-bystander"
 

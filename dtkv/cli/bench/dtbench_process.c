@@ -1,4 +1,4 @@
-#include "dtkv/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_process.h"
 
 #include <stdio.h>
 #include <stdlib.h>

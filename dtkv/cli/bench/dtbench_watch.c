@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/bench/dtbench_dealers.h"
-#include "dtkv/bench/dtbench_process.h"
-#include "dtkv/bench/dtbench_work.h"
+#include "dtkv/cli/bench/dtbench_dealers.h"
+#include "dtkv/cli/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_work.h"
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dtkv/bench/dtbench_options.h"
+#include "dtkv/cli/bench/dtbench_options.h"
 #include "transport/protocol/protocol_reply.h"
 
 typedef struct {

@@ -11,7 +11,7 @@
 
 #include "base/dt_histogram.h"
 #include "base/dt_random.h"
-#include "dtkv/bench/dtbench_options.h"
+#include "dtkv/cli/bench/dtbench_options.h"
 #include "dtkv/client/dt_client.h"
 
 enum {

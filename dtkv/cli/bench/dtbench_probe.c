@@ -1,4 +1,4 @@
-#include "dtkv/bench/dtbench_probe.h"
+#include "dtkv/cli/bench/dtbench_probe.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_histogram.h"
-#include "dtkv/bench/dtbench_process.h"
+#include "dtkv/cli/bench/dtbench_process.h"
 
 enum {
     REQUEST_BYTES = 300,

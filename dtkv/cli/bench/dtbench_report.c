@@ -1,4 +1,4 @@
-#include "dtkv/bench/dtbench_report.h"
+#include "dtkv/cli/bench/dtbench_report.h"
 
 #include <stdio.h>
 
