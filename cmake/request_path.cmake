@@ -20,7 +20,7 @@ set (request_path
 list (APPEND request_path dtkv/server/node/engine/engine_tables.c)
 
 # The objects also have ordinary code, which all other programs and shared libraries link.
-set_property (SOURCE ${request_path} DIRECTORY base storage transport raft dtkv dtkv/core dtkv/node
+set_property (SOURCE ${request_path} DIRECTORY base storage transport raft dtkv dtkv/core dtkv/server/node
               APPEND PROPERTY COMPILE_OPTIONS -flto -ffat-lto-objects -fpeel-loops --param=max-inline-insns-auto=120
               --param=max-inline-insns-single=200 --param=inline-unit-growth=150)
 

@@ -1,13 +1,12 @@
-# The store. A part that is not there yet is left out.
-set (parts core service/config cluster/catalog cluster/reconciler cluster/crossing service/backup client service etcd service/etcd server/console cli bench)
-if (DT_ENGINE_ONLY)
-    set (parts core)
-endif ()
-foreach (part IN LISTS parts)
-    if (EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
+# The store. The manual shows where dtbench and the node libraries are built, so those places stay.
+add_subdirectory (core)
+if (NOT DT_ENGINE_ONLY)
+    foreach (part service/config cluster/catalog cluster/reconciler cluster/crossing service/backup client service etcd
+                  service/etcd server/console cli)
         add_subdirectory (${part})
-    endif ()
-endforeach ()
+    endforeach ()
+    add_subdirectory (cli/bench bench)
+endif ()
 
 # The store as a state machine of raft. The replay of a backup's log needs only the first part.
 dt_library (dt_dtkv_config SOURCES core/machine/dtkv_config.c LINK dt_dtkv_core dt_raft_core)
@@ -19,7 +18,7 @@ dt_library (dt_dtkv
     LINK dt_dtkv_config dt_dtkv_core dt_raft dt_protocol)
 
 # A node, and what applications see of it.
-add_subdirectory (node)
+add_subdirectory (server/node node)
 if (NOT TARGET dt_node)
     return ()
 endif ()

@@ -11,7 +11,7 @@ LIST = "dtkv/server/node/engine/includes.txt"
 
 # The engine's files in dtkv. The layers below it cannot include the store at all.
 FILES = (
-    "dtkv/node/*.[ch]",
+    "dtkv/server/node/*.[ch]",
     "dtkv/server/node/engine/*.[ch]",
     "dtkv/core/machine/session_*.[ch]",
     "dtkv/core/machine/rules_*.[ch]",

@@ -24,7 +24,8 @@ def module_of(path: str) -> str | None:
 def find(root: str, strip: Callable[[str], str]) -> set[tuple[str, str]]:
     """Each file below CORE with each name that it uses. A module's state is named `tree->MODULE`."""
     core = Path(root, CORE)
-    code = {str(file.relative_to(core)): strip(file.read_text()) for file in core.rglob("*.[ch]")}
+    files = (file for file in core.rglob("*.[ch]") if file.parent != core / "machine")
+    code = {str(file.relative_to(core)): strip(file.read_text()) for file in files}
     owners = {}
     for path, text in code.items():
         if module := module_of(path):

@@ -294,7 +294,8 @@ def of_protocol(source: str) -> Iterable[str]:
 
 def of_openapi(source: str) -> Iterable[str]:
     """Routes and fields as the description of the HTTP API has them; another test holds the node to that."""
-    with open(os.path.join(source, "dtkv/server/console/page/openapi.yaml"), encoding="utf-8") as file:
+    (path,) = glob.glob(os.path.join(source, "dtkv/**/page/openapi.yaml"), recursive=True)
+    with open(path, encoding="utf-8") as file:
         document = yaml.load(file, yaml.CSafeLoader)
     components = document["components"]
     for path, methods in document["paths"].items():
