@@ -5,6 +5,7 @@ usage: surface.py
 Writes surface-VERSION.txt from the last release. test_surface.py looks for each of its lines in today's.
 """
 
+import glob
 import os
 import re
 import urllib.request
