@@ -10,7 +10,7 @@
 //
 //     1  what the first release knows
 //     2  remove and batch_remove with the flag ABSENT_OK
-//     3  rules of who may do what (dtkv/core/tree/dtkv_access.h)
+//     3  rules of who may do what (raft/session/dtkv_access.h)
 //     4  quotas (dtkv/core/modules/quotas/dtkv_quotas.h)
 //     5  limits as settings of a group
 //     6  keys of nodes in a group's configuration

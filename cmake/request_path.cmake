@@ -11,10 +11,10 @@ set (request_path
     dtkv/core/dtkv_store.c dtkv/core/dtkv_store_level.c dtkv/core/dtkv_store_memory.c dtkv/core/dtkv_store_read.c
     dtkv/core/dtkv_store_history.c ${module_rows}
     dtkv/core/ops/dtkv_definitions.c dtkv/core/ops/dtkv_operation.c dtkv/core/ops/dtkv_put.c dtkv/core/modules/quotas/dtkv_quota.c dtkv/core/ops/dtkv_request.c
-    dtkv/core/tree/dtkv_digest.c dtkv/core/tree/dtkv_history.c dtkv/core/tree/dtkv_history_dates.c
-    dtkv/core/tree/dtkv_node.c dtkv/core/tree/dtkv_pack.c dtkv/core/tree/dtkv_path.c dtkv/core/tree/dtkv_recording.c
+    raft/session/dtkv_digest.c dtkv/core/tree/dtkv_history.c dtkv/core/tree/dtkv_history_dates.c
+    dtkv/core/tree/dtkv_node.c dtkv/core/tree/dtkv_pack.c raft/session/dtkv_path.c dtkv/core/tree/dtkv_recording.c
     dtkv/core/tree/dtkv_tree.c dtkv/core/tree/dtkv_tree_digest.c
-    dtkv/core/machine/dtkv_machine.c dtkv/core/machine/machine_removals.c dtkv/core/machine/machine_warnings.c dtkv/core/machine/rules_board.c)
+    dtkv/core/machine/dtkv_machine.c dtkv/core/machine/machine_removals.c dtkv/core/machine/machine_warnings.c raft/session/machine/rules_board.c)
 
 # So is the engine. The compiler then sees that it has no tree, and drops the code for one.
 list (APPEND request_path dtkv/server/node/engine/engine_tables.c)

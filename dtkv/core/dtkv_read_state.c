@@ -4,7 +4,7 @@
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 
 enum { HISTORY_AWAKE_MS = 2000 };
 

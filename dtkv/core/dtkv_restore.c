@@ -20,8 +20,8 @@
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/tree/dtkv_erasures.h"
-#include "dtkv/core/tree/dtkv_record.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_record.h"
+#include "raft/session/dtkv_result.h"
 
 enum { FORESEEN_NODES = 32 }; // How many places in the hash table are fetched at a time.
 

@@ -14,7 +14,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_share.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_label.h"
 

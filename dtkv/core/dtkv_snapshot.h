@@ -13,7 +13,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/dtkv_store.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_record.h"
 
 typedef struct dtkv_snapshot dtkv_snapshot_t;
 typedef struct dtkv_restore dtkv_restore_t;

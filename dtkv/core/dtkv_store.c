@@ -18,7 +18,7 @@
 #include "dtkv/core/ops/dtkv_definitions.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/core/ops/dtkv_rules.h"
+#include "raft/session/dtkv_rules.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"

@@ -17,12 +17,12 @@
 #include "base/dt_buffer.h"
 #include "dtkv/core/ops/dtkv_act.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_agreed.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_agreed.h"
 #include "dtkv/core/tree/dtkv_history.h"
-#include "dtkv/core/tree/dtkv_limits.h"
-#include "dtkv/core/tree/dtkv_result.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_limits.h"
+#include "raft/session/dtkv_result.h"
+#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_switches.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/machine/dt_machine.h"
@@ -53,7 +53,7 @@ typedef struct dtkv_store_options {
     struct dtkv_focus *focus; // Borrowed, for a replay of the past (dtkv_focus.h); otherwise NULL.
     uint64_t history_saved_above; // A history with a higher limit is saved with snapshots. 0: none is.
     dtkv_command_fn *command; // NULL: it is a tree. Else only the sessions are used, and writes
-                              // that they admit are the command's (dtkv/core/machine/session_machine.h)
+                              // that they admit are the command's (raft/session/machine/session_machine.h)
     void *command_argument;
     uint32_t group_id;        // by which rules name a command (`write group:103`), and moves a tree
     struct dtkv_audit *audit; // borrowed: hears what entries did (dtkv_audit.h); NULL: nobody does

@@ -12,7 +12,7 @@
 #include "dtkv/core/ops/dtkv_access_changes.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_visit.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_session_shared.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_quota.h"
 

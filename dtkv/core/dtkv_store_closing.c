@@ -9,7 +9,7 @@
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_session_shared.h"
 
 static bool s_may_write (const dtkv_store_t *self, const uint8_t *path, size_t bytes)
 {

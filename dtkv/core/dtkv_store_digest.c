@@ -2,7 +2,7 @@
 
 #include "base/dt_hash.h"
 #include "dtkv/core/dtkv_store_private.h"
-#include "dtkv/core/tree/dtkv_digest.h"
+#include "raft/session/dtkv_digest.h"
 
 // Each part adds 0 while it is not in use, so the digest is then the one that older programs compute.
 static uint64_t s_agreed (const dtkv_store_t *self)

@@ -3,7 +3,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_internal.h"
+#include "raft/session/dtkv_internal.h"
 #include "dtkv/core/tree/dtkv_past.h"
 
 enum {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "dtkv/core/dtkv_store_sessions.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_session_shared.h"
 
 // The rules that the node heard of count only if they continue the group's own copy. Older ones
 // would lack a principal that was added since, and its sessions must not end.

@@ -5,7 +5,7 @@
 #include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_diff_writes.h"
 #include "dtkv/core/ops/dtkv_patch.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_past.h"
 

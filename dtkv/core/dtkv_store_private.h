@@ -8,9 +8,9 @@
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/ops/dtkv_types.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_history_dates.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_setbacks.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 

@@ -11,7 +11,7 @@
 #include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/core/tree/dtkv_internal.h"
+#include "raft/session/dtkv_internal.h"
 #include "transport/protocol/protocol_index.h"
 
 enum { LONG_PAGE_BYTES = 64 * 1024 };

@@ -8,7 +8,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_share.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_session_shared.h"
 
 enum {
     NAMED = 1

@@ -8,7 +8,7 @@
 #define DTKV_VOID_H
 
 #include "dtkv/core/dtkv_store.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_session.h"
 
 // Make the sessions void. The group must have DT_LEVEL_VOID_SESSIONS.
 void dtkv_void_sessions (dtkv_store_t *store, uint64_t index);

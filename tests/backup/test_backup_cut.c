@@ -8,7 +8,7 @@
 #include "base/dt_error.h"
 #include "base/dt_random.h"
 #include "dtkv/service/backup/backup_cut.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

@@ -24,7 +24,7 @@
 #include "dtkv/cli/bench/dtbench_process.h"
 #include "dtkv/cli/bench/dtbench_work.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"

@@ -22,7 +22,7 @@
 #include "base/dt_limits.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/snapshot/raft_snapshot_actor.h"
 #include "storage/vfs/vfs_uring.h"

@@ -7,7 +7,7 @@
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/cross_orphans.h"
 #include "tests/dtkv/kv_move.h"
 #include "transport/net/net_batch.h"

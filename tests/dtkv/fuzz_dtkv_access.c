@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_access_text.h"
+#include "raft/session/dtkv_access_text.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

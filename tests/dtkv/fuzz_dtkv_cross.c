@@ -7,7 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/cross/dtkv_holds.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/dtkv/kv_move.h"
 #include "transport/protocol/protocol_operation.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_record.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_readers.h"
 #include "tests/dtkv/kv_request.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_rules.h"
+#include "raft/session/dtkv_rules.h"
 #include "tests/dtkv/kv_request.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

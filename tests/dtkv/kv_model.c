@@ -5,7 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/dtkv/kv_model_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"

@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/tree/dtkv_agreed.h"
-#include "dtkv/core/tree/dtkv_limits.h"
+#include "raft/session/dtkv_agreed.h"
+#include "raft/session/dtkv_limits.h"
 #include "raft/machine/dt_machine.h"
 #include "tests/dtkv/access_model.h"
 

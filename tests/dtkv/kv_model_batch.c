@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"

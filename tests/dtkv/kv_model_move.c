@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 
 // Would what is created at a path end with a temporary directory?
 static bool s_ends (const kv_model_t *self, msgpack_slice_t path)

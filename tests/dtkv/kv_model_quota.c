@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 
 void kv_model_quotas_free (kv_model_quota_t *quotas, size_t count)

@@ -1,7 +1,7 @@
 #include "tests/dtkv/kv_model_internal.h"
 
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 

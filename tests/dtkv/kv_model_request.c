@@ -4,7 +4,7 @@
 
 #include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/dtkv/kv_model_txn.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "tests/dtkv/kv_model_internal.h"
 
 static bool s_is_below (const kv_model_node_t *node, const char *path)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 
 int kv_model_path_order (const uint8_t *a, size_t a_bytes, const uint8_t *b, size_t b_bytes)
 {

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_path.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -8,7 +8,7 @@
 #include "base/dt_random.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/modules/topics/dtkv_topic_record.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_record.h"
 #include "storage/storage_bytes.h"
 
 enum {

@@ -4,8 +4,8 @@
 #define PERMIT_FIXTURE_H
 
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/dtkv/kv_request.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -5,9 +5,9 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_access_text.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_access_text.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/dtkv/access_model.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "dtkv/core/modules/cross/dtkv_holds.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/cross_orphans.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"

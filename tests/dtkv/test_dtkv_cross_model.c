@@ -10,7 +10,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_level.h"
 #include "base/dt_random.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "tests/dtkv/cross_world.h"

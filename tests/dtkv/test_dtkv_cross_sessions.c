@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
-#include "dtkv/core/ops/dtkv_rules.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_rules.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/dtkv/permit_fixture.h"

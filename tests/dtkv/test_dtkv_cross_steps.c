@@ -9,7 +9,7 @@
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/cluster/crossing/cross_orphans.h"
 #include "tests/dtkv/cross_world.h"

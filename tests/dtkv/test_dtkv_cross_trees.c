@@ -8,7 +8,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/quotas/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_patch.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"

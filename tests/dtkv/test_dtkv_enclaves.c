@@ -6,7 +6,7 @@
 #include "base/dt_level.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_record.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

@@ -5,7 +5,7 @@
 
 #include "base/dt_random.h"
 #include "dtkv/core/tree/dtkv_event_order.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "tests/run_suite.h"
 
 enum { EVENTS_MAX = 3000, PATH_BYTES = 40 };

@@ -11,7 +11,7 @@
 #include "dtkv/core/modules/quotas/dtkv_exchange.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/ops/dtkv_level.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_record.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_random.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "raft/machine/raft_pacer.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"

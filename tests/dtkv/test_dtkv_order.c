@@ -5,7 +5,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_random.h"
 #include "dtkv/core/tree/dtkv_order.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_table.h"
 #include "tests/run_suite.h"
 

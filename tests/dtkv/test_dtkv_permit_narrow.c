@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_level.h"
-#include "dtkv/core/ops/dtkv_rules.h"
+#include "raft/session/dtkv_rules.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_topic.h"

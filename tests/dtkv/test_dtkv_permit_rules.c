@@ -7,7 +7,7 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/ops/dtkv_rules.h"
+#include "raft/session/dtkv_rules.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"
 

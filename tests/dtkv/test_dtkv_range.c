@@ -3,7 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

@@ -4,7 +4,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/core/modules/topics/dtkv_topic_record.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_record.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

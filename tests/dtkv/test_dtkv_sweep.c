@@ -7,7 +7,7 @@
 #include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/tree/dtkv_history_mirror.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

@@ -9,7 +9,7 @@
 #include "base/dt_random.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_index.h"

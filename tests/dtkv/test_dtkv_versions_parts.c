@@ -13,7 +13,7 @@
 #include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/run_suite.h"

@@ -147,7 +147,7 @@ def test_a_group_that_is_restored_alone_is_free(workspace: Workspace) -> None:
 
 def test_a_backup_reads_the_newest_tree_format(workspace: Workspace) -> None:
     """The backup has a parser of its own, so each new tree format must pass through it here."""
-    header = Path(__file__).resolve().parents[2] / "dtkv/core/tree/dtkv_record.h"
+    header = Path(__file__).resolve().parents[2] / "raft/session/dtkv_record.h"
     (newest,) = re.findall(r"DTKV_SNAPSHOT_VERSION = (\d+)", header.read_text())
     node = _nest(workspace)
     node.ctl("put", "app.x.a", "1")

@@ -5,7 +5,7 @@
 // of the pieces in which the rest is restored.
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/machine/session_machine.h"
+#include "raft/session/machine/session_machine.h"
 #include "tests/machine/tally.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

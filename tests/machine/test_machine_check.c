@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "dtkv/core/machine/dtkv_machine.h"
-#include "dtkv/core/machine/session_machine.h"
+#include "raft/session/machine/session_machine.h"
 #include "raft/machine/dt_machine_check.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/machine/tally.h"

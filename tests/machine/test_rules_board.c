@@ -3,8 +3,8 @@
 
 #include "base/dt_error.h"
 #include "base/dt_level.h"
-#include "dtkv/core/ops/dtkv_rules.h"
-#include "dtkv/core/machine/rules_board.h"
+#include "raft/session/dtkv_rules.h"
+#include "raft/session/machine/rules_board.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

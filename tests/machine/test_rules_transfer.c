@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_level.h"
-#include "dtkv/core/machine/rules_board.h"
+#include "raft/session/machine/rules_board.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

@@ -7,8 +7,8 @@
 
 #include "base/dt_env_posix.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_limits.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_limits.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/server/node/node_machine.h"
 #include "dtkv/server/node/node_options.h"
 #include "tests/run_suite.h"

@@ -13,7 +13,7 @@
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/machine/dtkv_machine.h"
-#include "dtkv/core/machine/rules_edition.h"
+#include "raft/session/machine/rules_edition.h"
 #include "dtkv/server/node/node_groups.h"
 #include "dtkv/server/node/node_machine.h"
 #include "dtkv/server/restore/node_restore.h"

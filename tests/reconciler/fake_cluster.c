@@ -8,7 +8,7 @@
 #include "actors/fiber/fiber_dispatcher.h"
 #include "dtkv/cluster/catalog/cluster_lineage.h"
 #include "dtkv/cluster/catalog/cluster_wire.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"

@@ -14,7 +14,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_env_posix.h"
-#include "dtkv/core/machine/dtkv_config.h"
+#include "raft/session/dtkv_config.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"

@@ -41,7 +41,7 @@ dt_test (test_sim_unloadable
 target_compile_definitions (test_sim_unloadable PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_database
     SOURCES test_sim_database.c sim_planted.c sim_restore.c ${PROJECT_SOURCE_DIR}/storage/node/machine_files.c
-            ${PROJECT_SOURCE_DIR}/dtkv/core/machine/session_machine_disk.c
+            ${PROJECT_SOURCE_DIR}/raft/session/machine/session_machine_disk.c
     LINK dt_sim_few)
 target_compile_definitions (test_sim_database PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_calls SOURCES test_sim_calls.c calls_world.c LINK dt_sim dt_base_posix dt_raft)

@@ -10,7 +10,7 @@
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "raft/group/raft_change.h"
 #include "tests/sim/sim_access_judge.h"
 #include "tests/sim/sim_lan.h"

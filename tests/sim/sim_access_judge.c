@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 
 enum { FIRST_KEY = 2, PERMISSION_SETS = 32 };
 

@@ -9,7 +9,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/core/machine/dtkv_config.h"
+#include "raft/session/dtkv_config.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "tests/dtkv/kv_model.h"
 #include "transport/protocol/protocol_operation.h"

@@ -8,7 +8,7 @@
 #ifndef SIM_GENERATOR_H
 #define SIM_GENERATOR_H
 
-#include "dtkv/core/tree/dtkv_limits.h"
+#include "raft/session/dtkv_limits.h"
 #include "transport/protocol/protocol_reply.h"
 #include "transport/protocol/protocol_request.h"
 

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "tests/sim/sim_generator_internal.h"
 #include "transport/protocol/protocol_index.h"
 

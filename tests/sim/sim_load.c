@@ -7,7 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/request/client_places.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define MS(n) (INT64_C (1000000) * (n))

@@ -10,7 +10,7 @@
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
-#include "dtkv/core/machine/dtkv_config.h"
+#include "raft/session/dtkv_config.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/server/node/node_groups.h"
 #include "dtkv/server/node/node_machine.h"

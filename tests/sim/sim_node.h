@@ -11,7 +11,7 @@
 #include "actors/fiber/fiber_dispatcher.h"
 #include "base/dt_env.h"
 #include "dtkv/core/dtkv_store.h"
-#include "dtkv/core/machine/rules_edition.h"
+#include "raft/session/machine/rules_edition.h"
 #include "dtkv/cluster/reconciler/cluster_actor.h"
 #include "raft/core/raft_core.h"
 #include "raft/hosting/raft_calls.h"

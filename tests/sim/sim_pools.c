@@ -3,7 +3,7 @@
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/modules/tracks/dtkv_tracks.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_session_shared.h"
 #include "transport/protocol/protocol_operation.h"
 
 static void s_add_queue (uint64_t *used, const dtkv_queue_t *queue)

@@ -8,7 +8,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define ANSWER_WITHIN_NS (INT64_C (1000) * 1000000)

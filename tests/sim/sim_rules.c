@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "tests/sim/sim_wire.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/sim/sim_rules.h"
 #include "tests/sim/sim_wire.h"

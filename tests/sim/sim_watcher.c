@@ -9,7 +9,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/watch/watch_judge.h"
 #include "transport/protocol/protocol_operation.h"

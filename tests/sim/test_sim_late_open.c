@@ -6,7 +6,7 @@
 #include <check.h>
 
 #include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "raft/hosting/raft_call_wire.h"

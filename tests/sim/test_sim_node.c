@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/dt_env_posix.h"
-#include "dtkv/core/machine/session_machine.h"
+#include "raft/session/machine/session_machine.h"
 #include "queue_format.h"
 #include "queue_machine.h"
 #include "tests/run_suite.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/run_suite.h"
 #include "tests/sim/few_nodes.h"
 #include "transport/protocol/msgpack_writer.h"

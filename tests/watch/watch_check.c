@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/machine/dtkv_config.h"
+#include "raft/session/dtkv_config.h"
 #include "tests/watch/watch_judge.h"
 
 enum { HISTORY_BYTES = 256 << 20, WATCH_ID = 1 };

@@ -31,7 +31,7 @@ typedef struct {
     size_t count; // 0: the cluster has no key, its connections are plain
 } curve_keyring_t;
 
-// By which a client's key is known where rules name principals (dtkv/core/tree/dtkv_access.h): its first
+// By which a client's key is known where rules name principals (raft/session/dtkv_access.h): its first
 // 8 bytes. 0 and 1 are no key's: they are nobody in particular and the local administrator.
 static inline uint64_t curve_key_number (const uint8_t key[CURVE_KEY_BYTES])
 {

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 enum { FIRST_GROUP = 1, AFTER_TIME = sizeof "{\"time\":\"" - 1 + DT_CALENDAR_BYTES };
 

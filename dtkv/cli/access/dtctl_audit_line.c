@@ -5,7 +5,7 @@
 #include "base/dt_escape.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_words.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 static const char s_begin[] = "{\"time\":\"";
 

@@ -3,9 +3,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_by_id.h"
 #include "dtkv/core/modules/cross/dtkv_spread.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
+#include "raft/session/dtkv_session.h"
 #include "dtkv/cluster/crossing/cross_transaction.h"
 
 // Mount points that are nested deeper are learnt over the client's retries.

@@ -9,7 +9,7 @@
 #include "base/dt_by_id.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_room.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/cross_transaction.h"
 
 enum { TURN_TICKS = 8 * CROSS_TOUCH_TICKS }; // A lost nudge is noticed within this time.

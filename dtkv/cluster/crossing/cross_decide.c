@@ -4,8 +4,8 @@
 // there, except those that say that this attempt did nothing.
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/cluster/crossing/cross_return.h"
 #include "dtkv/cluster/crossing/cross_transaction.h"
 #include "storage/log/log_entry.h"

@@ -4,7 +4,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/cross/dtkv_piece.h"
 #include "dtkv/core/modules/cross/dtkv_spread.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/cross_transaction.h"
 #include "transport/protocol/protocol_index.h"
 

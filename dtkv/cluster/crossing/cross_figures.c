@@ -2,7 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_visit.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/quota_sync.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "transport/protocol/protocol_operation.h"

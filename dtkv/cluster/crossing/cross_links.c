@@ -8,7 +8,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
 
 // The silence that ends a call. It doubles after a timeout, because older nodes get no grace.

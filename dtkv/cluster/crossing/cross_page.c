@@ -7,8 +7,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_moment.h"
 #include "dtkv/core/ops/dtkv_page.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol.h"
 
 // A directory that the walk is in.

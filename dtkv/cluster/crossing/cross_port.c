@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 
 bool cross_heard_is_unsupported (const cross_heard_t *heard)
 {

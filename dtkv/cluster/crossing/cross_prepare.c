@@ -8,8 +8,8 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/cross/dtkv_meters.h"
 #include "dtkv/core/modules/cross/dtkv_spread.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/cluster/crossing/cross_transaction.h"
 
 void cross_prepare_part (cross_coordinator_t *self, cross_transaction_t *transaction, size_t at)

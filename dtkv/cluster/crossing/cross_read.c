@@ -8,7 +8,7 @@
 // A round is judged only when all groups have answered. So a read that needs a dead group never takes a hold.
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/cross_transaction.h"
 
 static void s_on_heard (void *argument, const cross_heard_t *heard);

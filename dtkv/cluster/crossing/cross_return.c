@@ -2,8 +2,8 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_room.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -6,7 +6,7 @@
 #include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_visit.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum { BYTES_MAX = 16 * 1024 * 1024 }; // Then all routes are dropped, and learnt again.

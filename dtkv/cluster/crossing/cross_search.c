@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/cross_orphans.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/node/raft_node_inspect.h"

@@ -8,7 +8,7 @@
 #include "base/dt_by_id.h"
 #include "dtkv/core/modules/cross/dtkv_spread.h"
 #include "dtkv/core/ops/dtkv_room.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_code.h"
 
 size_t cross_transaction_part_in (const cross_transaction_t *transaction, uint32_t group)

@@ -2,7 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/migration/dtkv_step.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 
 enum {
     DELIVERY_BYTES = 512 * 1024,

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/home_internal.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
 

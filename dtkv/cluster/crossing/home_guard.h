@@ -11,7 +11,7 @@
 #ifndef HOME_GUARD_H
 #define HOME_GUARD_H
 
-#include "dtkv/core/machine/rules_board.h"
+#include "raft/session/machine/rules_board.h"
 #include "dtkv/cluster/reconciler/cluster_actor.h"
 
 typedef struct home_guard home_guard_t;

@@ -7,7 +7,7 @@
 // Nothing depends on a renewal for its correctness, so a group that does not answer is passed over.
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/quota_sync_internal.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"

@@ -10,7 +10,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "dtkv/core/machine/rules_edition.h"
+#include "raft/session/machine/rules_edition.h"
 #include "dtkv/cluster/reconciler/cluster_actor.h"
 #include "dtkv/cluster/reconciler/cluster_founding.h"
 #include "dtkv/cluster/reconciler/cluster_report.h"

@@ -7,7 +7,7 @@
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/modules/topics/dtkv_zone.h"
 #include "dtkv/core/watch/dtkv_watch.h"
-#include "dtkv/core/machine/rules_board.h"
+#include "raft/session/machine/rules_board.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/dt_machine.h"
 #include "raft/machine/raft_machine_talk.h"

@@ -1,6 +1,6 @@
 #include "dtkv/core/machine/machine_past.h"
 
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 
 enum { HISTORY_BYTES_MAX = 1024 * 1024 * 1024 }; // Of a replay.

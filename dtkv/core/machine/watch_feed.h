@@ -4,7 +4,7 @@
 #define WATCH_FEED_H
 
 #include "dtkv/core/watch/dtkv_watch.h"
-#include "dtkv/core/machine/rules_board.h"
+#include "raft/session/machine/rules_board.h"
 #include "raft/machine/raft_feed.h"
 
 // Create the feed and its watcher. The store, which needs a history, and the rules are borrowed.

@@ -4,7 +4,7 @@
 #define DTKV_MODULE_TYPES_H
 
 #include "dtkv/core/ops/dtkv_ops.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_record.h"
 #include "raft/machine/dt_machine.h"
 
 typedef struct dtkv_store dtkv_store_t;                 // dtkv_store_private.h

@@ -5,8 +5,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_path.h"
 
 // The lines of a rule that are not empty, sorted.
 typedef struct {

@@ -8,7 +8,7 @@
 #define DTKV_ACCESS_CHANGES_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "raft/machine/raft_pacer.h"
 
 // Append the changes in words. Nothing is appended if there are none. `pacer` may be NULL.

@@ -7,8 +7,8 @@
 #include "base/dt_calendar.h"
 #include "base/dt_escape.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_result.h"
 
 enum {
     ARGUMENT_BYTES_MAX = 16 * 1024, // of text for one argument: 64 members with endpoints fit

@@ -5,7 +5,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_caller.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_session_shared.h"
 #include "transport/protocol/protocol.h"
 
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)

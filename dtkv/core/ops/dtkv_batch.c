@@ -2,7 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 

@@ -8,8 +8,8 @@
 #define DTKV_DECODER_H
 
 #include "dtkv/core/ops/dtkv_request.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
 
 // Elements that are not known may hold arrays and maps: how deep, where the request and the body

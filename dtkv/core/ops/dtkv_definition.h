@@ -13,7 +13,7 @@
 #include "dtkv/core/ops/dtkv_reply_size.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/ops/dtkv_work.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 
 enum {
     DTKV_OPEN_ENDED = 1 << 0,    // Its work depends on data whose size the body does not show.

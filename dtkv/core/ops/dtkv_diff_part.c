@@ -13,7 +13,7 @@
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "dtkv/core/tree/dtkv_stays.h"
 #include "dtkv/core/tree/dtkv_tie.h"

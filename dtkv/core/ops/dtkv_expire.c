@@ -9,7 +9,7 @@
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 
 // Nodes and sessions removed by one entry, about: part of the state machine. Whole owners and
 // subtrees make it more.

@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 #include "dtkv/core/ops/dtkv_types.h"
-#include "dtkv/core/tree/dtkv_path.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_path.h"
+#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 // Remove nodes and sessions whose deadline has come, in order of deadline and of the entry that

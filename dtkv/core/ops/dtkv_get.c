@@ -1,7 +1,7 @@
 // get, batch_get, and how a node is shown in a reply.
 
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_owner.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"

@@ -4,7 +4,7 @@
 // So the history is read backwards, one page for each request.
 
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_history_dates.h"
 #include "transport/protocol/msgpack_writer.h"
 

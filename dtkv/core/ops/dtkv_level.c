@@ -2,7 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
-#include "dtkv/core/tree/dtkv_internal.h"
+#include "raft/session/dtkv_internal.h"
 #include "transport/protocol/protocol_operation.h"
 
 uint32_t dtkv_operation_level (uint16_t operation, const uint8_t *body, size_t bytes)

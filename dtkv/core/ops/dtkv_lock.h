@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 // How the lock is shared.

@@ -4,7 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_erasures.h"
 #include "dtkv/core/tree/dtkv_switches.h"
 

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dtkv/core/tree/dtkv_limits.h"
+#include "raft/session/dtkv_limits.h"
 #include "transport/protocol/protocol.h"
 
 // The request flags that every operation takes. Its row may allow more.

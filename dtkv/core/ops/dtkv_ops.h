@@ -14,7 +14,7 @@
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_pack.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_ops.h"
-#include "dtkv/core/tree/dtkv_access_text.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_access_text.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_operation.h"
 
 static bool s_equal (msgpack_slice_t name, const void *data, size_t bytes)

@@ -9,9 +9,9 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_forget.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/core/tree/dtkv_access_limits.h"
-#include "dtkv/core/tree/dtkv_access_text.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_access_limits.h"
+#include "raft/session/dtkv_access_text.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol_quota.h"
 
 _Static_assert ((int) DTKV_DENIED == -(int) DT_ERR_DENIED, "one number");

@@ -11,7 +11,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/ops/dtkv_request.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 enum { DTKV_DENIED = 76 }; // DT_ERR_DENIED, as replies and sessions keep it

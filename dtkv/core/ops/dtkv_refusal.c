@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 

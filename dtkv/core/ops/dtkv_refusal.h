@@ -3,7 +3,7 @@
 #ifndef DTKV_REFUSAL_H
 #define DTKV_REFUSAL_H
 
-#include "dtkv/core/tree/dtkv_limits.h"
+#include "raft/session/dtkv_limits.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 // A request that dtkv_operation_validate or dtkv_watch_validate refused with a code.

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dtkv/core/tree/dtkv_limits.h"
+#include "raft/session/dtkv_limits.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 // Upper bounds for an operation.

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_range.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol_stamp.h"

@@ -6,7 +6,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/tree/dtkv_behalf.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 
 dtkv_path_t dtkv_review_path (dtkv_review_t *self, const dtkv_node_t *node)
 {

@@ -12,7 +12,7 @@
 #define DTKV_REVIEW_H
 
 #include "dtkv/core/ops/dtkv_act.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 // A lock or an owned key that expires so soon keeps its deadline, because its client counts on that.

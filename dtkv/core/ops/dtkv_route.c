@@ -4,8 +4,8 @@
 
 #include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/ops/dtkv_visit.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"

@@ -9,7 +9,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/ops/dtkv_request.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 struct dtkv_routes;

@@ -6,8 +6,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // How many of a session's nodes are only the copies that a move has made or left behind.

@@ -16,7 +16,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/tree/dtkv_by_path.h"
-#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "raft/session/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // FROZEN: these decide the results of log entries.

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/protocol_index.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_types_private.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 // The children of a list that a move looks at for a mark. It is a part of the state machine.

@@ -4,8 +4,8 @@
 #ifndef DTKV_BEHALF_H
 #define DTKV_BEHALF_H
 
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 // The rules by which a tree's entries judge that, or NULL if they do not.

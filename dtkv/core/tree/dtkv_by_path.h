@@ -6,7 +6,7 @@
 #define DTKV_BY_PATH_H
 
 #include "base/dt_ranked.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 typedef struct {
     const uint8_t *path;

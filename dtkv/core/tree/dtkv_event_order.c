@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_path.h"
 
 // A key has the next KEY_BYTES of a path, filled up with zeros. Its lowest byte says how many bytes the
 // path has left, or GOES_ON if those are more than the key holds.

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_types.h"
 
 typedef struct {

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_path.h"
 
 void dtkv_gap_deinit (dtkv_gap_t *self)
 {

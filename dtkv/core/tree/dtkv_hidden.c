@@ -2,8 +2,8 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
-#include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 

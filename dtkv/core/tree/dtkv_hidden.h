@@ -16,7 +16,7 @@
 
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_node.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_used.h"
 
 struct dtkv_tree;

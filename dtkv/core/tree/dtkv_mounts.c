@@ -6,7 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
 
 DTKV_BY_PATH_ITEM (dtkv_mount_t);

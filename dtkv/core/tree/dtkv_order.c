@@ -12,7 +12,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_order_leaf.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 enum { LEAF_NODES_MIN = 4, ENTRIES_MIN = 1 };
 

@@ -3,7 +3,7 @@
 #ifndef DTKV_OWNER_H
 #define DTKV_OWNER_H
 
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 // From feature level 11 on, a key that is attached to a guest shows the id that the program has chosen.

@@ -5,7 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_event_order.h"
 
 enum { AHEAD = 8 }; // This many events are on their way into the cache.

@@ -9,7 +9,7 @@
 
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_history_moments.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_range.h"
 #include "raft/machine/raft_pacer.h"
 

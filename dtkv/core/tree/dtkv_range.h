@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "dtkv/core/tree/dtkv_order.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 // Borrows its names. They may be any bytes: what begins with `a` lies from `a` to before `b`.

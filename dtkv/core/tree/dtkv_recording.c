@@ -4,7 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_focus.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/tree/dtkv_walk.h"

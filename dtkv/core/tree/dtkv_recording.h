@@ -11,7 +11,7 @@
 
 #include "dtkv/core/tree/dtkv_gap.h"
 #include "dtkv/core/tree/dtkv_node.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 struct dtkv_tree;
 

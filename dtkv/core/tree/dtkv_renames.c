@@ -5,8 +5,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_path.h"
 
 typedef struct {
     uint64_t index, position;

@@ -4,7 +4,7 @@
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "storage/storage_bytes.h"
 
 enum { HEAD_BYTES = 12 };

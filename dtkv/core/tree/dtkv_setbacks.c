@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 static void s_join_oldest (dtkv_setbacks_t *self)
 {

@@ -4,7 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_index.h"

@@ -5,7 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 
 enum { OWNERS_MIN = 16, PURGED_AT_ONCE = 32 };
 

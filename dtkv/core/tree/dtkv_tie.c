@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // The list stops growing once it is too long.

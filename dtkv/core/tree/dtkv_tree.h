@@ -10,12 +10,12 @@
 #include <stdint.h>
 
 #include "dtkv/core/modules/dtkv_module_table.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_hidden.h"
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_node.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_range.h"
 #include "dtkv/core/tree/dtkv_recording.h"
 #include "dtkv/core/tree/dtkv_sweep.h"

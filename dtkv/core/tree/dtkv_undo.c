@@ -5,7 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 // How many leading bytes a path shares with the last one, in whole blocks.

@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_result.h"
 #include "dtkv/core/watch/dtkv_watch_block.h"
 #include "dtkv/core/watch/dtkv_watch_pool.h"
 

@@ -7,7 +7,7 @@
 #ifndef DTKV_WATCH_BLOCK_H
 #define DTKV_WATCH_BLOCK_H
 
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_history_mirror.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_range.h"

@@ -1,6 +1,6 @@
 #include "dtkv/core/watch/dtkv_watch_body.h"
 
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_key.h"

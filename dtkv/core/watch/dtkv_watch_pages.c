@@ -10,7 +10,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 #include "transport/protocol/msgpack_writer.h"
 

@@ -4,8 +4,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // [ passed, part ... ]. Returns the number of parts.

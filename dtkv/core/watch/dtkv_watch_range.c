@@ -1,7 +1,7 @@
 #include "dtkv/core/watch/dtkv_watch_range.h"
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 static int s_compare_ends (const dtkv_range_t *a, const dtkv_range_t *b)
 {

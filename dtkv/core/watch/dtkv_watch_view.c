@@ -6,7 +6,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_erasures.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 enum {
     NEWEST_EVENTS_MAX = 16 * 1024, // Only this many of the last events are entered at a time.

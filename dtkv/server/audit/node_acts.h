@@ -17,7 +17,7 @@
 
 #include "base/dt_env.h"
 #include "dtkv/core/ops/dtkv_act.h"
-#include "dtkv/core/machine/rules_board.h"
+#include "raft/session/machine/rules_board.h"
 #include "dtkv/server/audit/node_audit.h"
 #include "transport/net/net_witness.h"
 

@@ -4,7 +4,7 @@
 
 #include "dtkv/client/dt_client.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/curve_key_read.h"

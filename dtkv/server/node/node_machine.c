@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/machine/dtkv_config.h"
-#include "dtkv/core/machine/session_machine.h"
+#include "raft/session/dtkv_config.h"
+#include "raft/session/machine/session_machine.h"
 #include "dtkv/server/node/node_store.h"
 #include "raft/machine/raft_machine_calls.h"
 #include "raft/machine/raft_machine_lack.h"

@@ -5,8 +5,8 @@
 
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/watch/dtkv_watch_pool.h"
-#include "dtkv/core/machine/rules_board.h"
-#include "dtkv/core/machine/session_machine.h"
+#include "raft/session/machine/rules_board.h"
+#include "raft/session/machine/session_machine.h"
 #include "dtkv/server/node/node_config.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/raft_machine_actor.h"

@@ -3,7 +3,7 @@
 #ifndef NODE_RULES_H
 #define NODE_RULES_H
 
-#include "dtkv/core/machine/rules_board.h"
+#include "raft/session/machine/rules_board.h"
 #include "dtkv/server/node/node_groups.h"
 #include "dtkv/server/node/node_ports.h"
 #include "dtkv/server/node/node_shares.h"

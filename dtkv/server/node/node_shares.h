@@ -5,7 +5,7 @@
 #define NODE_SHARES_H
 
 #include "dtkv/core/watch/dtkv_watch_pool.h"
-#include "dtkv/core/machine/rules_board.h"
+#include "raft/session/machine/rules_board.h"
 #include "dtkv/server/node/node_memory.h"
 #include "transport/client_accounts.h"
 #include "transport/net/net_common.h"

@@ -20,7 +20,7 @@
 #include "dtkv/core/modules/topics/dtkv_tap_topic.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
-#include "dtkv/core/ops/dtkv_rules.h"
+#include "raft/session/dtkv_rules.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/server/node/node_machine.h"

@@ -6,7 +6,7 @@
 #ifndef NODE_SURVIVORS_H
 #define NODE_SURVIVORS_H
 
-#include "dtkv/core/machine/rules_edition.h"
+#include "raft/session/machine/rules_edition.h"
 #include "dtkv/server/restore/node_backup.h"
 
 typedef struct {

@@ -4,11 +4,11 @@
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/ops/dtkv_work.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/core/machine/machine_past.h"
 #include "dtkv/core/machine/machine_removals.h"
-#include "dtkv/core/machine/session_machine.h"
+#include "raft/session/machine/session_machine.h"
 #include "dtkv/server/zones/node_zones.h"
 
 enum { WATCH_STREAMS_MAX = 10000 }; // of a group

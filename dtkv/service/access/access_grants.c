@@ -4,7 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/wire/client_paths.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/access/access_rule.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -7,7 +7,7 @@
 #ifndef ACCESS_TEAM_H
 #define ACCESS_TEAM_H
 
-#include "dtkv/core/tree/dtkv_access_limits.h"
+#include "raft/session/dtkv_access_limits.h"
 #include "dtkv/service/access/access_rule.h"
 #include "transport/protocol/protocol_quota.h"
 

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 
 enum { SINGLE_WRITERS_MAX = 200 }; // For more names, it is faster to list them all.
 

@@ -5,7 +5,7 @@
 
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 enum {
     HOPS_MAX = 64,  // More mount points on the way to one path form a circle.

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "raft/core/raft_config.h"
 
 // What has become of the data directories that the old snapshot records for its voters.

@@ -9,7 +9,7 @@
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/migration/dtkv_step.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 typedef struct backup_moment_group {
     backup_bounds_t bounds; // First, for dt_sorted.h.

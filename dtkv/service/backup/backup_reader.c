@@ -18,7 +18,7 @@
 #include "dtkv/service/backup/backup_trees.h"
 #include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/core/dtkv_snapshot.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "storage/topic/topic_check.h"
 #include "transport/security/key_file_posix.h"
 

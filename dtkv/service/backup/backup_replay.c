@@ -12,7 +12,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_snapshot.h"
-#include "dtkv/core/machine/dtkv_config.h"
+#include "raft/session/dtkv_config.h"
 #include "raft/core/raft_config.h"
 #include "raft/machine/raft_topic_outbox.h"
 #include "storage/log/log_entry.h"

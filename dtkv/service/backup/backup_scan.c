@@ -1,5 +1,5 @@
 // Two parsers run one inside the other: one for the file (storage/snapshot/snapshot_file.h), and one
-// for the records of a tree (dtkv/core/tree/dtkv_record.c). Each gathers the bytes of its next part
+// for the records of a tree (raft/session/dtkv_record.c). Each gathers the bytes of its next part
 // and then handles that part. The inner parser skips values and hidden subtrees, and stops after the
 // last key.
 
@@ -15,8 +15,8 @@
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/topics/dtkv_topic_record.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_record.h"
 #include "storage/topic/topic_manifest.h"
 
 typedef struct s_parser s_parser_t;

@@ -9,7 +9,7 @@
 
 #include "base/dt_env.h"
 #include "dtkv/service/backup/backup_group.h"
-#include "dtkv/core/tree/dtkv_record.h"
+#include "raft/session/dtkv_record.h"
 #include "storage/snapshot/snapshot_check.h"
 
 // Takes the next bytes of a stream. An error, DT_ERR_*, ends the stream and is passed on.

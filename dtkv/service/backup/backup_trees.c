@@ -5,7 +5,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/cluster/admin_link.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_quotas.h"

@@ -5,7 +5,7 @@
 
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/cluster/catalog/cluster_guard.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_mounts.h"

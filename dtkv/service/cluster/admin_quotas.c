@@ -9,7 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/service_retry.h"
 
 enum {

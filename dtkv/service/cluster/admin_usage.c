@@ -5,7 +5,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { ASK_MS = 2000 };

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 #define MAGIC UINT32_C (0xed0cdaed)
 

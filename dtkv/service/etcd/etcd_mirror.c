@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/etcd/mirror_cursor.h"
 #include "dtkv/service/etcd/mirror_write.h"
 #include "dtkv/service/service_retry.h"

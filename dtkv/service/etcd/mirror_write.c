@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/service_retry.h"
 
 enum { S_NO_REVISION = 1 }; // No key has this one, because it is that of an empty store.

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/restore/restore_internal.h"
 
 enum { NAMED_MAX = 5 };

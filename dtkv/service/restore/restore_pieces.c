@@ -13,7 +13,7 @@
 #include "dtkv/service/backup/backup_queue.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/tree/document_types.h"
 

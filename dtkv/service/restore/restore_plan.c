@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_access.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_etcd_users.h"
 #include "transport/protocol/protocol_quota.h"
 #include "transport/protocol/protocol_types.h"

@@ -6,7 +6,7 @@
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
 #include "dtkv/service/backup/backup_queue.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_quota.h"
 
 struct restore_quota {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/tree/document_secrets.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/service/backup/backup_moves.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 

@@ -1,7 +1,7 @@
 // document_revert_moves - takes keys back to where a write moved them from, outside the undo's path.
 
 #include "base/dt_escape.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 

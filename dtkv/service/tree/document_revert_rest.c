@@ -3,7 +3,7 @@
 #include "base/dt_escape.h"
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/dt_client_past.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"

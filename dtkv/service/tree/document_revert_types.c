@@ -7,7 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/service/config/config_cost.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 

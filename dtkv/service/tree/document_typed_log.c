@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 // What one write did to the path's own type in one `%types` key.
 struct document_own_type {

@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "raft/core/raft_room.h"
 
 // A step and a verdict each consist of numbers, followed by slices. Each is encoded as an array of one bin,

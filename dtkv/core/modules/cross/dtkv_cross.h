@@ -11,7 +11,7 @@
 #define DTKV_CROSS_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/tree/dtkv_internal.h"
+#include "raft/session/dtkv_internal.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 // The numbers are stored.

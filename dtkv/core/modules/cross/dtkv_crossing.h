@@ -9,7 +9,7 @@
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/cross/dtkv_meters.h"
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 typedef struct dtkv_crossing {
     dtkv_store_t *store;

@@ -8,7 +8,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_holds.h"
 #include "transport/protocol/protocol_ledger.h"
 

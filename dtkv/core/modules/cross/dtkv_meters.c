@@ -8,7 +8,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_visit.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 enum { METERS_MAX = 64, KEYS = 0, BYTES = 1, UNITS = 2 };
 

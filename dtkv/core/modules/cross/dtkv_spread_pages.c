@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "dtkv/core/modules/cross/dtkv_spread.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // An item, or the path at which a group's page has ended although more follows.

@@ -6,7 +6,7 @@
 #include "dtkv/core/modules/dtkv_module.h"
 #include "dtkv/core/modules/migration/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_ops.h"
-#include "dtkv/core/tree/dtkv_agreed.h"
+#include "raft/session/dtkv_agreed.h"
 #include "dtkv/core/tree/dtkv_switches.h"
 #include "raft/machine/dt_machine.h"
 

@@ -21,7 +21,7 @@
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 
 enum {
     UNIDENTIFIED_MAX = 4096, // Sessions that wait for the leader. Others ask again.

@@ -7,7 +7,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/ops/dtkv_route.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 // The quotas travel in one entry. This decides results, so it is a part of the state machine.
 enum { QUOTAS_BYTES_MAX = 4 * 1024 * 1024 };

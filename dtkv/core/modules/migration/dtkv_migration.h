@@ -13,7 +13,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_subtree.h"
 
 struct dtkv_tree;

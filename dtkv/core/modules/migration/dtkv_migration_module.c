@@ -9,7 +9,7 @@
 #include "dtkv/core/modules/migration/dtkv_export.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_definitions.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 static void s_init (dtkv_store_t *store, const dtkv_store_options_t *options)
 {

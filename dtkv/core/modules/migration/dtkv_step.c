@@ -1,6 +1,6 @@
 #include "dtkv/core/modules/migration/dtkv_step.h"
 
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { STEP_ELEMENTS = 16, APPENDIX_ELEMENTS = 2, GUEST_ELEMENTS = 8 };

@@ -9,8 +9,8 @@
 #define DTKV_STEP_H
 
 #include "dtkv/core/modules/migration/dtkv_subtree.h"
-#include "dtkv/core/tree/dtkv_internal.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_internal.h"
+#include "raft/session/dtkv_session.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 enum { DTKV_FREEZE_MS = 2000 }; // A freeze ends by itself, in case its leader does not end it.

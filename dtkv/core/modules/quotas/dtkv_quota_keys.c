@@ -4,7 +4,7 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
-#include "dtkv/core/tree/dtkv_access.h"
+#include "raft/session/dtkv_access.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum { SHOWN_MAX = 200, NAME_AT = sizeof PROTOCOL_QUOTA_PATH };

@@ -6,8 +6,8 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
-#include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 DTKV_BY_PATH_ITEM (dtkv_quota_t);

@@ -7,7 +7,7 @@
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/quotas/dtkv_exchange.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 static void s_init (dtkv_store_t *store, const dtkv_store_options_t *options)
 {

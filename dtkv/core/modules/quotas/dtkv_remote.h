@@ -17,7 +17,7 @@
 #define DTKV_REMOTE_H
 
 #include "base/dt_ranked.h"
-#include "dtkv/core/tree/dtkv_internal.h"
+#include "raft/session/dtkv_internal.h"
 #include "dtkv/core/tree/dtkv_used.h"
 #include "transport/protocol/msgpack_cursor.h"
 

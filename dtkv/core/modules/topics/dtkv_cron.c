@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 
 enum { SECOND, MINUTE, HOUR, DAY, MONTH, WEEKDAY };
 enum { DAY_S = 86400, SUNDAY = 7, LAST_DAY = 0, LEAP_YEAR = 2000 };

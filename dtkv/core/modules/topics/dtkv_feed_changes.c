@@ -8,7 +8,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/topics/dtkv_tap_topic.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { KEPT_BYTES = 4096 }; // A feed keeps a buffer of up to this size between entries.

@@ -5,7 +5,7 @@
 #include "dtkv/core/modules/topics/dtkv_message.h"
 #include "dtkv/core/modules/topics/dtkv_queues.h"
 #include "dtkv/core/modules/topics/dtkv_words.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 enum {
     STUCK_MS = 1000,

@@ -11,7 +11,7 @@
 #define DTKV_JOB_COPY_H
 
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/tree/dtkv_internal.h"
+#include "raft/session/dtkv_internal.h"
 
 enum {
     DTKV_QUEUE_COPIED_BYTES_MAX = 64 * 1024 * 1024,

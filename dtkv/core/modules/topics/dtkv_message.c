@@ -2,7 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum { BIN_8 = 0xc4, BIN_32 = 0xc6 };

@@ -8,7 +8,7 @@
 
 #include "dtkv/core/modules/topics/dtkv_flow.h"
 #include "dtkv/core/modules/topics/dtkv_jobs.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "raft/machine/raft_topic_outbox.h"
 #include "transport/protocol/msgpack_cursor.h"
 

@@ -4,7 +4,7 @@
 #define DTKV_QUEUE_EXPORT_H
 
 #include "dtkv/core/modules/topics/dtkv_topic.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_session.h"
 
 // How many queues of each version, and how many jobs of its next queue, are dealt with. These start at 0.
 typedef struct {

@@ -6,8 +6,8 @@
 #include "base/dt_calendar.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/topics/dtkv_message.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum {

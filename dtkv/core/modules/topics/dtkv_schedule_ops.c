@@ -7,7 +7,7 @@
 #include "dtkv/core/modules/topics/dtkv_schedule_limit.h"
 #include "dtkv/core/modules/topics/dtkv_timer.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 
 enum {
     HOUR_MS = 3600 * 1000,

@@ -14,7 +14,7 @@
 
 #include "dtkv/core/modules/topics/dtkv_schedule.h"
 #include "dtkv/core/ops/dtkv_ops.h"
-#include "dtkv/core/tree/dtkv_internal.h"
+#include "raft/session/dtkv_internal.h"
 
 // For a timer_set with `cron`: begin the timer's value with its schedule, and give its lifetime.
 // `old` is the timer that is replaced, or NULL. Returns 0, or why the request is refused.

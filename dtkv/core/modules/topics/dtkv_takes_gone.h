@@ -7,7 +7,7 @@
 #define DTKV_TAKES_GONE_H
 
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/tree/dtkv_internal.h"
+#include "raft/session/dtkv_internal.h"
 #include "raft/machine/raft_takes.h"
 
 // Have every take judged that waits or holds jobs, and append the payload if some are to end.

@@ -11,7 +11,7 @@
 #define DTKV_TAPS_H
 
 #include "dtkv/core/modules/topics/dtkv_feeds.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 // All but the last decide results, so they are a part of the state machine.
 enum {

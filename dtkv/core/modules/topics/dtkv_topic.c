@@ -3,7 +3,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/topics/dtkv_words.h"
-#include "dtkv/core/tree/dtkv_limits.h"
+#include "raft/session/dtkv_limits.h"
 
 enum {
     FILE_BYTES_MAX = 64 * 1024 * 1024,

@@ -5,7 +5,7 @@
 #include "dtkv/core/modules/topics/dtkv_queue_export.h"
 #include "dtkv/core/modules/topics/dtkv_topic_import.h"
 #include "dtkv/core/modules/topics/dtkv_topic_move.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 
 enum {
     TOPIC_WEIGHT = 2048, // A topic counts as so many bytes of a page, because it may need a read.

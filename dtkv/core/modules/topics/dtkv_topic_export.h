@@ -8,7 +8,7 @@
 #define DTKV_TOPIC_EXPORT_H
 
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_session.h"
 
 typedef struct dtkv_topic_export dtkv_topic_export_t;
 

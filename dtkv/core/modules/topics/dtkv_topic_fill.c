@@ -17,7 +17,7 @@
 #include "dtkv/core/modules/topics/dtkv_topic_member.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_share.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/protocol_fill.h"
 
 // A quota does not see the padding of a file. So only a few files may be smaller than those that the

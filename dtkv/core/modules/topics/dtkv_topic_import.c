@@ -5,9 +5,9 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/topics/dtkv_message.h"
 #include "dtkv/core/modules/topics/dtkv_queue_record.h"
-#include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 
 typedef struct {
     dtkv_tree_t *tree;

@@ -4,8 +4,8 @@
 #define DTKV_TOPIC_LOOKUP_H
 
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_result.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 
 // Find the topic at a path. Unless `id` is 0, the topic must have that id. Returns 0, DTKV_NOT_FOUND or
 // DTKV_NOT_TOPIC. The last is also for an unfinished topic, and *topic is set then.

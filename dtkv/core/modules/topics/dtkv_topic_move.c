@@ -4,7 +4,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/topics/dtkv_queue_export.h"
 #include "dtkv/core/modules/topics/dtkv_words.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 
 dtkv_topic_span_t dtkv_topic_move_span (const dtkv_topics_t *topics, const dt_buffer_t *top)
 {

@@ -8,7 +8,7 @@
 #define DTKV_TOPIC_MOVE_H
 
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/core/tree/dtkv_session.h"
+#include "raft/session/dtkv_session.h"
 
 // A part of the group's array of topics. It is valid until a topic is added or removed.
 typedef struct {

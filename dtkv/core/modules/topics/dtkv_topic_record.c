@@ -3,7 +3,7 @@
 #include "base/dt_error.h"
 #include "dtkv/core/modules/dtkv_module_table.h"
 #include "dtkv/core/modules/topics/dtkv_words.h"
-#include "dtkv/core/tree/dtkv_limits.h"
+#include "raft/session/dtkv_limits.h"
 #include "storage/topic/topic_manifest.h"
 
 enum { HEAD_WORDS = 7, FILE_WORDS = 8, HEAD_BYTES = 8 * (HEAD_WORDS + PROTOCOL_TOPIC_SETTINGS) };

@@ -7,8 +7,8 @@
 #include "dtkv/core/modules/topics/dtkv_job_copy.h"
 #include "dtkv/core/modules/topics/dtkv_message.h"
 #include "dtkv/core/modules/topics/dtkv_words.h"
-#include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_helpers.h"
 
 DTKV_BY_PATH_ITEM (dtkv_topic_t);
 

@@ -7,7 +7,7 @@
 #include "dtkv/core/modules/topics/dtkv_topics_duties.h"
 #include "dtkv/core/ops/dtkv_review.h"
 #include "dtkv/core/tree/dtkv_behalf.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/protocol_revoked.h"
 
 static void s_tell_stop (dtkv_review_t *self, const dtkv_feed_t *feed, uint32_t lacks)

@@ -9,7 +9,7 @@
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/versions/dtkv_splices.h"
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_helpers.h"
 #include "storage/storage_bytes.h"
 #include "transport/protocol/msgpack_writer.h"
 

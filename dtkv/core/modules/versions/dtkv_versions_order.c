@@ -1,7 +1,7 @@
 #include "dtkv/core/modules/versions/dtkv_versions_order.h"
 
-#include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_helpers.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_setbacks.h"
 #include "transport/protocol/protocol_index.h"
 

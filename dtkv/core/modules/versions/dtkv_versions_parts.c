@@ -3,7 +3,7 @@
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
 #include "dtkv/core/modules/versions/dtkv_versions_ops.h"
 #include "dtkv/core/ops/dtkv_diff_part.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_switches.h"
 #include "transport/protocol/msgpack_writer.h"
 

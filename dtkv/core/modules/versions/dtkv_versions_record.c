@@ -7,7 +7,7 @@
 #include "dtkv/core/modules/versions/dtkv_splices.h"
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
 #include "dtkv/core/modules/versions/dtkv_versions_ops.h"
-#include "dtkv/core/tree/dtkv_cost.h"
+#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { VERSION_NS = 4 * DTKV_COST_ITEM_NS, COSTLY_TYPES_BYTES = 1024 };

@@ -1,6 +1,6 @@
 #include "dtkv/server/console/api/console_span.h"
 
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 enum { SPARE_VISITS = 200 };
 

@@ -9,7 +9,7 @@
 #include "dtkv/server/console/api/console_routes.h"
 #include "dtkv/server/console/api/console_span.h"
 #include "dtkv/server/console/api/console_topic_json.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "raft/session/dtkv_path.h"
 
 enum {
     OBJECT_BYTES = 1024,          // About the memory for a topic or consumer, without its path.

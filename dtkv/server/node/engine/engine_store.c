@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
-#include "dtkv/core/machine/session_machine.h"
+#include "raft/session/machine/session_machine.h"
 #include "dtkv/server/node/node_store.h"
 #include "dtkv/server/restore/node_restore.h"
 
