@@ -17,10 +17,10 @@ set (request_path
     dtkv/core/machine/dtkv_machine.c dtkv/core/machine/machine_removals.c dtkv/core/machine/machine_warnings.c raft/session/machine/rules_board.c)
 
 # So is the engine. The compiler then sees that it has no tree, and drops the code for one.
-list (APPEND request_path dtkv/server/node/engine/engine_tables.c)
+list (APPEND request_path raft/engine/engine/engine_tables.c)
 
 # The objects also have ordinary code, which all other programs and shared libraries link.
-set_property (SOURCE ${request_path} DIRECTORY base storage transport raft dtkv dtkv/core dtkv/server/node
+set_property (SOURCE ${request_path} DIRECTORY base storage transport raft dtkv dtkv/core raft/engine
               APPEND PROPERTY COMPILE_OPTIONS -flto -ffat-lto-objects -fpeel-loops --param=max-inline-insns-auto=120
               --param=max-inline-insns-single=200 --param=inline-unit-growth=150)
 

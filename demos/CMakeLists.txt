@@ -5,7 +5,7 @@
 function (demo_program folder name source)
     add_executable (${name} ${folder}/${source})
     set_target_properties (${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${folder})
-    target_include_directories (${name} PRIVATE ${PROJECT_SOURCE_DIR}/dtkv/client ${PROJECT_SOURCE_DIR}/dtkv/server/node)
+    target_include_directories (${name} PRIVATE ${PROJECT_SOURCE_DIR}/dtkv/client ${PROJECT_SOURCE_DIR}/raft/engine)
     target_link_libraries (${name} PRIVATE dongting_client ${ARGN})
 endfunction ()
 

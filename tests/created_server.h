@@ -3,7 +3,7 @@
 #ifndef CREATED_SERVER_H
 #define CREATED_SERVER_H
 
-#include "dtkv/server/node/dt_server.h"
+#include "raft/engine/dt_server.h"
 
 static inline int created_server_start (dt_server_t **node_p, const dt_server_options_t *options,
                                         char *error, size_t error_bytes)

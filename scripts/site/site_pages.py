@@ -12,7 +12,7 @@ import site_headers
 LINK = re.compile(r"(```.*?```|`[^`\n]+`)|\]\(([^):#\s]+)(?=[#)])", re.S)
 HEADERS = {
     "Client": ("dtkv/client",),
-    "Embedded node": ("dtkv/server/node", "raft/machine"),
+    "Embedded node": ("raft/engine", "raft/machine"),
 }
 TYPES = "dtkv/client/dt_client_types.h"
 

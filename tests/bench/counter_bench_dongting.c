@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dtkv/server/node/dt_replica.h"
+#include "raft/engine/dt_replica.h"
 #include "tests/bench/counter_bench.h"
 #include "tests/created_server.h"
 #include "tests/node/counter_machine.h"

@@ -4,7 +4,7 @@
 #define NODE_FIXTURE_H
 
 #include "dtkv/client/dt_client.h"
-#include "dtkv/server/node/dt_server.h"
+#include "raft/engine/dt_server.h"
 
 enum { NODE_FIXTURE_WAIT_MS = 20000 };
 

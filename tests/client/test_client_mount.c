@@ -15,7 +15,7 @@
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/client/request/client_places.h"
-#include "dtkv/server/node/dt_server.h"
+#include "raft/engine/dt_server.h"
 #include "tests/client/client_fixture.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"

@@ -8,7 +8,7 @@
 
 #include "base/dt_zpl.h"
 #include "dtkv/server/dtd/dtd_environment.h"
-#include "dtkv/server/node/node_metrics_names.h"
+#include "raft/engine/node_metrics_names.h"
 #include "tests/run_suite.h"
 #include "transport/http/http_metrics.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dtkv/server/node/dt_replica.h"
+#include "raft/engine/dt_replica.h"
 #include "raft/machine/dt_machine_simple.h"
 
 int host (dt_server_t *node, uint32_t shard, const char *members);

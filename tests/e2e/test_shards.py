@@ -23,7 +23,7 @@ class Engines:
         library = Path(workspace.build, "dtkv/node").resolve()
         lib.run(
             ["cc", "-Wall", "-Werror", source, f"{lib.ROOT}/tests/e2e/shard_node.c", "-o", "shards"]
-            + [f"-I{lib.ROOT}", f"-I{lib.ROOT}/dtkv/server/node"]
+            + [f"-I{lib.ROOT}", f"-I{lib.ROOT}/raft/engine"]
             + [f"-L{library}", f"-Wl,-rpath,{library}", "-ldongting-engine"],
             cwd=workspace.path,
         )

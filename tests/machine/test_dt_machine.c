@@ -10,7 +10,7 @@
 
 #include "dtkv/client/dt_client_command.h"
 #include "dtkv/client/dt_client_group.h"
-#include "dtkv/server/node/dt_server.h"
+#include "raft/engine/dt_server.h"
 #include "tests/machine/tally.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"

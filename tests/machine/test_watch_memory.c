@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/core/machine/watch_memory.h"
+#include "raft/engine/watch_memory.h"
 #include "tests/dtkv/dtkv_watch_local.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

@@ -45,7 +45,7 @@ set_tests_properties (reference_metrics reference_codes reference_ledger referen
 
 # The public header is C and C++ of its own: nothing else of the house is included.
 add_library (dt_server_header_alone OBJECT header_alone.c)
-set_target_properties (dt_server_header_alone PROPERTIES INCLUDE_DIRECTORIES ${PROJECT_SOURCE_DIR}/dtkv/server/node)
+set_target_properties (dt_server_header_alone PROPERTIES INCLUDE_DIRECTORIES ${PROJECT_SOURCE_DIR}/raft/engine)
 
 # What is installed is enough to build and run a program outside of this tree.
 if (NOT DT_SANITIZE AND NOT DT_FUZZ)

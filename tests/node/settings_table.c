@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "dtkv/etcd/dtetcd_options.h"
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 #include "transport/protocol/group_settings.h"
 
 static void s_row (const char *table, const char *name, const char *preset, bool live,

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "actors/fiber/fiber_sanitizer.h"
-#include "dtkv/server/node/dt_fiber.h"
+#include "raft/engine/dt_fiber.h"
 #include "tests/run_suite.h"
 
 #define OK(call)      ck_assert_int_eq (call, 0)

@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <string>
 
-#include "dtkv/server/node/dt_fiber.h"
+#include "raft/engine/dt_fiber.h"
 
 static std::string s_caught;
 

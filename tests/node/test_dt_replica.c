@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "dtkv/server/node/dt_replica.h"
-#include "dtkv/server/node/node_local_limits.h"
+#include "raft/engine/dt_replica.h"
+#include "raft/engine/node_local_limits.h"
 #include "tests/created_server.h"
 #include "tests/node/counter_machine.h"
 #include "tests/run_suite.h"

@@ -8,8 +8,8 @@
 
 #include "actors/fiber/fiber_sanitizer.h"
 #include "dtkv/client/dt_client_command.h"
-#include "dtkv/server/node/dt_replica.h"
-#include "dtkv/server/node/dt_rpc.h"
+#include "raft/engine/dt_replica.h"
+#include "raft/engine/dt_rpc.h"
 #include "tests/created_server.h"
 #include "tests/node/cluster_key.h"
 #include "tests/node/counter_machine.h"

@@ -12,7 +12,7 @@
 #include "base/dt_error.h"
 #include "dtkv/service/backup/backup_save.h"
 #include "dtkv/client/dt_client.h"
-#include "dtkv/server/node/dt_server.h"
+#include "raft/engine/dt_server.h"
 #include "tests/backup/fake_cluster.h"
 #include "tests/node/cluster_key.h"
 #include "tests/run_suite.h"

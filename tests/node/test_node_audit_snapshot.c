@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "dtkv/client/dt_client.h"
-#include "dtkv/server/node/dt_server.h"
+#include "raft/engine/dt_server.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 #include "tests/run_suite.h"
 
 static node_config_t s_config;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/server/node/node_groups.h"
+#include "raft/engine/node_groups.h"
 #include "storage/node/data_dir.h"
 #include "storage/vfs/vfs_sim.h"
 #include "tests/run_suite.h"

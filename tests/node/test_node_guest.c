@@ -5,7 +5,7 @@
 #include <ftw.h>
 #include <sys/resource.h>
 
-#include "dtkv/server/node/dt_replica.h"
+#include "raft/engine/dt_replica.h"
 #include "tests/node/counter_machine.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"

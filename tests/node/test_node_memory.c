@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/dt_resources_posix.h"
-#include "dtkv/server/node/node_memory.h"
+#include "raft/engine/node_memory.h"
 #include "tests/run_suite.h"
 
 static char s_root[32]; // stands for /

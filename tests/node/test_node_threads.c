@@ -3,7 +3,7 @@
 #include <check.h>
 
 #include "base/dt_limits.h"
-#include "dtkv/server/node/node_threads.h"
+#include "raft/engine/node_threads.h"
 #include "raft/node/raft_lanes.h"
 #include "tests/run_suite.h"
 #include "transport/net/net_actor.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "dtkv/server/node/dt_replica.h"
+#include "raft/engine/dt_replica.h"
 #include "tests/created_server.h"
 #include "tests/node/counter_machine.h"
 #include "tests/run_suite.h"

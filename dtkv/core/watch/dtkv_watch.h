@@ -20,7 +20,7 @@
 #include "base/dt_buffer.h"
 #include "raft/session/dtkv_result.h"
 #include "dtkv/core/watch/dtkv_watch_block.h"
-#include "dtkv/core/watch/dtkv_watch_pool.h"
+#include "raft/machine/dtkv_watch_pool.h"
 
 typedef struct dtkv_watches dtkv_watches_t;
 

@@ -14,7 +14,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/watch/dtkv_watch_parts.h"
-#include "dtkv/core/watch/dtkv_watch_pool.h"
+#include "raft/machine/dtkv_watch_pool.h"
 #include "dtkv/core/watch/dtkv_watch_queue.h"
 #include "dtkv/core/watch/dtkv_watch_range.h"
 #include "dtkv/core/watch/dtkv_watch_table.h"

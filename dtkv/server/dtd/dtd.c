@@ -29,10 +29,10 @@
 #include "dtkv/server/dtd/dtd_rejoin.h"
 #include "dtkv/server/dtd/dtd_report.h"
 #include "dtkv/server/dtd/dtd_settings.h"
-#include "dtkv/server/node/node.h"
-#include "dtkv/server/node/node_keys.h"
-#include "dtkv/server/node/node_memory.h"
-#include "dtkv/server/node/node_permit.h"
+#include "raft/engine/node.h"
+#include "raft/engine/node_keys.h"
+#include "raft/engine/node_memory.h"
+#include "raft/engine/node_permit.h"
 #include "transport/protocol/protocol.h"
 
 enum { EXIT_USAGE = 2, EXIT_CORRUPT = 9, EXIT_IN_USE = 10 };

@@ -5,7 +5,7 @@
 #define DTD_BACKUP_H
 
 #include "dtkv/service/backup/backup_schedule.h"
-#include "dtkv/server/node/node.h"
+#include "raft/engine/node.h"
 
 typedef struct dtd_backup dtd_backup_t;
 

@@ -5,7 +5,7 @@
 #ifndef DTD_CENSUS_H
 #define DTD_CENSUS_H
 
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 
 typedef struct {
     uint32_t node_id;         // The configured id if the node has never been a member.

@@ -11,7 +11,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_settings_posix.h"
 #include "dtkv/server/dtd/dtd_environment.h"
-#include "dtkv/server/node/node_members.h"
+#include "raft/engine/node_members.h"
 
 enum { NAME_WIDTH = 17 }; // of a setting
 

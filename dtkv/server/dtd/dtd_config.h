@@ -8,7 +8,7 @@
 #define DTD_CONFIG_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 
 typedef struct {
     node_config_t node;

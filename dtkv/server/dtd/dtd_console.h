@@ -4,7 +4,7 @@
 #define DTD_CONSOLE_H
 
 #include "dtkv/server/console/console.h"
-#include "dtkv/server/node/node.h"
+#include "raft/engine/node.h"
 
 // Check what the settings alone do not show: that the certificate and its key can be used.
 // DT_ERR_USAGE: *why says what is wrong.

@@ -3,7 +3,7 @@
 #ifndef DTD_FIRST_RULES_H
 #define DTD_FIRST_RULES_H
 
-#include "dtkv/server/node/node.h"
+#include "raft/engine/node.h"
 
 // Start with all zero.
 typedef struct {

@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/server/node/node_connections.h"
-#include "dtkv/server/node/node_descriptors.h"
+#include "raft/engine/node_connections.h"
+#include "raft/engine/node_descriptors.h"
 #include "transport/transport_context.h"
 
 enum { ENDPOINTS = 3 };

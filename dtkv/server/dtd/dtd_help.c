@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_settings_posix.h"
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 
 enum { S_PATTERNS_MAX = 10 };
 

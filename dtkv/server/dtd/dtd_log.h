@@ -8,7 +8,7 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_env.h"
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 
 typedef struct dtd_log dtd_log_t;
 

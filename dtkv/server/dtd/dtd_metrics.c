@@ -7,7 +7,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/server/dtd/dtd_http.h"
-#include "dtkv/server/node/node_metrics_names.h"
+#include "raft/engine/node_metrics_names.h"
 #include "dtkv/server/dtd/dtd_metrics_parts.h"
 #include "dtkv/server/dtd/dtd_reach.h"
 #include "transport/http/http_metrics.h"

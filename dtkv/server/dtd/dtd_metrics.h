@@ -11,7 +11,7 @@
 #include "base/dt_env.h"
 #include "dtkv/server/dtd/dtd_backup.h"
 #include "dtkv/server/dtd/dtd_log.h"
-#include "dtkv/server/node/node.h"
+#include "raft/engine/node.h"
 
 typedef struct dtd_metrics dtd_metrics_t;
 

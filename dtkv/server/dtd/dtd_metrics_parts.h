@@ -5,7 +5,7 @@
 
 #include "dtkv/client/dt_client.h"
 #include "dtkv/server/dtd/dtd_backup.h"
-#include "dtkv/server/node/node_metrics.h"
+#include "raft/engine/node_metrics.h"
 
 // Add at most `series_max` series for the topics of groups->topic_groups. Returns false if any were left
 // out because of a limit, the deadline or a failed request. They come from stale reads at the leader,

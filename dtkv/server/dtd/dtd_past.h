@@ -7,7 +7,7 @@
 #define DTD_PAST_H
 
 #include "dtkv/server/console/api/console_trends.h"
-#include "dtkv/server/node/node.h"
+#include "raft/engine/node.h"
 
 typedef struct dtd_past dtd_past_t;
 

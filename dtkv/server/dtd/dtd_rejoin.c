@@ -9,7 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/cluster/catalog/cluster_rejoin.h"
 #include "dtkv/server/dtd/dtd_census.h"
-#include "dtkv/server/node/node_seed.h"
+#include "raft/engine/node_seed.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/record_file.h"
 #include "storage/vfs/vfs_posix.h"

@@ -3,7 +3,7 @@
 #ifndef DTD_REJOIN_H
 #define DTD_REJOIN_H
 
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 
 // Call this in place of node_seed_resolve. It also changes the node's id if the node rejoins now, or
 // has done so with this data directory. It may wait as dtd_census_take does, and has the errors of both.

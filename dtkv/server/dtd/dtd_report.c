@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/server/node/node_metrics.h"
-#include "dtkv/server/node/node_metrics_names.h"
+#include "raft/engine/node_metrics.h"
+#include "raft/engine/node_metrics_names.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { SECTIONS = 3 };

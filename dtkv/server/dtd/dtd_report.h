@@ -9,7 +9,7 @@
 #include "dtkv/server/dtd/dtd_log.h"
 #include "dtkv/server/dtd/dtd_past.h"
 #include "dtkv/server/dtd/dtd_settings.h"
-#include "dtkv/server/node/node.h"
+#include "raft/engine/node.h"
 
 typedef struct dtd_report dtd_report_t;
 

@@ -10,7 +10,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/server/node/node_file.h"
+#include "raft/engine/node_file.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"

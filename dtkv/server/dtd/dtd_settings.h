@@ -8,7 +8,7 @@
 #define DTD_SETTINGS_H
 
 #include "dtkv/server/dtd/dtd_config.h"
-#include "dtkv/server/node/node.h"
+#include "raft/engine/node.h"
 #include "raft/node/raft_node.h"
 
 typedef struct dtd_settings dtd_settings_t;

@@ -15,7 +15,7 @@
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/server/restore/node_backup_messages.h"
-#include "dtkv/server/node/node_machine.h"
+#include "raft/engine/node_machine.h"
 #include "raft/core/raft_core.h"
 #include "storage/log/log_segment.h"
 #include "storage/log/log_tail.h"

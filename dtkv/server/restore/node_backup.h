@@ -10,7 +10,7 @@
 
 #include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/server/restore/node_backup_groups.h"
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 #include "raft/machine/dt_machine.h"
 #include "raft/machine/raft_topic_outbox.h"
 

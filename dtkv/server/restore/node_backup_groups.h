@@ -8,7 +8,7 @@
 #define NODE_BACKUP_GROUPS_H
 
 #include "dtkv/service/backup/backup_reader.h"
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 
 typedef struct {
     uint32_t group_id; // First, for dt_sorted.h.

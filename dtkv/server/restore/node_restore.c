@@ -23,7 +23,7 @@
 #include "raft/session/dtkv_rules.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/machine/dtkv_machine.h"
-#include "dtkv/server/node/node_machine.h"
+#include "raft/engine/node_machine.h"
 #include "dtkv/server/restore/node_backup.h"
 #include "dtkv/server/restore/node_backup_messages.h"
 #include "dtkv/server/restore/node_restore_share.h"

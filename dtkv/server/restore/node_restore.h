@@ -18,7 +18,7 @@
 #ifndef NODE_RESTORE_H
 #define NODE_RESTORE_H
 
-#include "dtkv/server/node/node_config.h"
+#include "raft/engine/node_config.h"
 #include "raft/core/raft_origin.h"
 #include "storage/vfs/vfs.h"
 

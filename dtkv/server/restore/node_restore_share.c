@@ -8,7 +8,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_resources_posix.h"
 #include "dtkv/service/backup/backup_dir.h"
-#include "dtkv/server/node/node_memory.h"
+#include "raft/engine/node_memory.h"
 #include "storage/node/group_catalog.h"
 
 static const char s_part[] = "restore"; // In log lines.

@@ -1,4 +1,4 @@
-#include "dtkv/server/node/node_store.h"
+#include "raft/engine/node_store.h"
 
 #include <stdlib.h>
 

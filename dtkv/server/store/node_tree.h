@@ -3,7 +3,7 @@
 #ifndef NODE_TREE_H
 #define NODE_TREE_H
 
-#include "dtkv/server/node/node_store.h"
+#include "raft/engine/node_store.h"
 
 node_tree_fn node_tree_new;
 

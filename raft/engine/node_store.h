@@ -1,0 +1,57 @@
+// node_store - what a node has only together with the store: trees, the cluster's catalog, the services
+// that span groups, and the audit log (ADR 0123).
+//
+// There are two implementations, and a library links one: store/ for libdongting-node and dtd, and
+// engine/ for libdongting-engine. Each also defines node_machine_talk and node_restore.
+
+#ifndef NODE_STORE_H
+#define NODE_STORE_H
+
+#include "raft/engine/node.h"
+#include "raft/engine/node_groups.h"
+#include "raft/engine/node_machine.h"
+
+typedef struct node_store node_store_t;
+
+typedef dt_machine_t *(node_tree_fn) (const node_config_t *config,
+                                      const dtkv_store_options_t *store, const dt_env_t *env,
+                                      const node_machine_shares_t *shares);
+
+// The engine has only `create`, which leaves *self_p NULL, and `serve`.
+typedef struct {
+    // Makes the state machine of a tree, for node_machine_new.
+    node_tree_fn *new_tree;
+
+    // A starting node calls the next five in this order. All arguments are borrowed, and errors are logged.
+
+    // DT_ERR_USAGE: a setting needs what this library does not have.
+    int (*create) (node_store_t **self_p, const node_config_t *config, const dt_env_t *env);
+
+    // Find the hidden groups, and open the audit file. Only the latter can fail.
+    int (*open) (node_store_t *self, vfs_t *vfs, const data_dir_identity_t *identity,
+                 node_groups_t *groups);
+
+    // Create the services, which follow these access rules.
+    void (*heed) (node_store_t *self, rules_board_t *rules);
+
+    // Have a group's state machine report to the services. Also later, from any thread.
+    void (*listen) (node_store_t *self, dtkv_store_options_t *options);
+
+    // Add the services to the node's options, which are otherwise complete.
+    void (*serve) (node_store_t *self, const peer_address_t *listening,
+                   raft_node_options_t *options);
+
+    // Call it after the node's actors have been destroyed.
+    void (*destroy) (node_store_t **self_p);
+
+    // The store's parts of the functions in node.h.
+    void (*watch) (node_store_t *self);
+    void (*hold_links) (node_store_t *self, bool holds);
+    void (*reopen_audit) (node_store_t *self);
+    node_audit_state_t (*audit) (const node_store_t *self);
+    cluster_summary_t (*summary) (const node_store_t *self);
+} node_store_ops_t;
+
+extern const node_store_ops_t node_store;
+
+#endif // NODE_STORE_H
