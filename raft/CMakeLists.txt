@@ -37,3 +37,9 @@ dt_library (dt_raft
 
 # For tests of machines: the checker, and what it puts between the program and the C library.
 dt_library (dt_machine_check SOURCES machine/dt_machine_check.c machine/dt_machine_place.c machine/dt_machine_scratch.c machine/dt_machine_world.c LINK dt_raft ${CMAKE_DL_LIBS})
+
+# Sessions and access rules, which every group has. The first library is pure.
+file (GLOB sources CONFIGURE_DEPENDS session/*.c)
+dt_library (dt_session SOURCES ${sources} LINK dt_raft_core dt_security dt_protocol dt_base)
+file (GLOB sources CONFIGURE_DEPENDS session/machine/*.c)
+dt_library (dt_session_machine SOURCES ${sources} LINK dt_session dt_raft)

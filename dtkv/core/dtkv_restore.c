@@ -20,8 +20,9 @@
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/tree/dtkv_erasures.h"
-#include "raft/session/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_node_record.h"
 #include "raft/session/dtkv_result.h"
+#include "raft/session/session_load.h"
 
 enum { FORESEEN_NODES = 32 }; // How many places in the hash table are fetched at a time.
 
@@ -35,10 +36,7 @@ struct dtkv_restore {
     dt_buffer_t foreseen_path;  // Scratch space of s_foresee.
     uint32_t *foreseen_bytes;   // Owned. The parent_bytes of foreseen_path.
     uint32_t depth;             // parents known; 0 before the root
-    dtkv_session_t *session;    // whose replies are being read
-    uint64_t seq;               // of the last reply read
-    uint32_t replies_left;      // of the session
-    uint64_t sessions;          // read so far
+    session_load_t load;
     size_t module;              // The first one that may have further records.
     bool is_in_modules;         // The nodes and the sessions are over.
     uint64_t offset;            // Bytes of the records that were taken.
@@ -59,6 +57,7 @@ dtkv_restore_t *dtkv_restore_new (const dtkv_store_options_t *options)
 {
     dtkv_restore_t *self = dt_zalloc (1, sizeof *self);
     self->store = dtkv_store_new (options);
+    self->load = (session_load_t){.sessions = &self->store->sessions, .header = &self->header};
     self->parents = dt_zalloc (DTKV_DEPTH_CEILING + 1, sizeof self->parents[0]);
     self->parent_bytes = dt_zalloc (DTKV_DEPTH_CEILING + 1, sizeof self->parent_bytes[0]);
     self->foreseen_bytes = dt_zalloc (DTKV_DEPTH_CEILING + 1, sizeof self->foreseen_bytes[0]);
@@ -69,7 +68,7 @@ dtkv_restore_t *dtkv_restore_new_checking (uint64_t hash_seed)
 {
     dtkv_restore_t *self = dtkv_restore_new (
         &(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .hash_seed = hash_seed});
-    self->is_checking = true;
+    self->is_checking = self->load.is_checking = true;
     return self;
 }
 
@@ -171,7 +170,7 @@ static bool s_sound_node (const dtkv_restore_t *self, const dtkv_node_record_t *
            root == (record->depth == 0) && (root ? directory : record->depth <= self->depth) &&
            record->depth <= DTKV_DEPTH_CEILING && root == (record->name_bytes == 0) &&
            record->name_bytes <= DTKV_KEY_BYTES_CEILING && root == (record->version == 0) &&
-           self->session == NULL && !self->is_in_modules;
+           self->load.count == 0 && !self->is_in_modules;
 }
 
 // Names rise within a directory.
@@ -333,94 +332,6 @@ static s_take_t s_take_node (dtkv_restore_t *self, const uint8_t *data, size_t b
     return (s_take_t) whole;
 }
 
-static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
-{
-    dtkv_session_record_t record;
-    if (bytes < DTKV_SESSION_BYTES) {
-        return 0;
-    }
-    dtkv_record_read_session (data, &record);
-    const dtkv_sessions_t *sessions = &self->store->sessions;
-    const uint64_t ttl_ms_max = record.client_chosen ? DTKV_TTL_MS_MAX : DTKV_SESSION_TTL_MS_MAX;
-    bool sound = record.sound && self->depth && record.ack > 0 && !self->is_in_modules &&
-                 record.client_chosen == (record.id >= DTKV_SESSION_CLIENT_CHOSEN) &&
-                 (!record.client_chosen || record.replies == 0) &&
-                 record.ttl_ms >= DTKV_SESSION_TTL_MS_MIN && record.ttl_ms <= ttl_ms_max &&
-                 record.replies <= DTKV_SESSION_REPLIES_CEILING;
-    if (!sound || (record.owned && !self->header.guarded)) {
-        return DT_ERR_CORRUPT;
-    }
-    size_t whole = DTKV_SESSION_BYTES + (record.owned ? DTKV_OWNER_BYTES : 0) +
-                   (record.client_chosen ? DTKV_OPENED_BYTES : 0);
-    uint64_t principal = 0;
-    const size_t identity_bytes = record.identified ? DTKV_IDENTITY_BYTES : 0;
-    dtkv_identity_t identity;
-    if (bytes < whole + identity_bytes) {
-        return 0;
-    }
-    if (record.identified && !dtkv_record_read_identity (data + whole, &identity)) {
-        return DT_ERR_CORRUPT;
-    }
-    if (record.owned) {
-        principal = dtkv_record_read_word (data + DTKV_SESSION_BYTES);
-        if (principal == 0) {
-            return DT_ERR_CORRUPT; // nobody is written as nothing
-        }
-    }
-    const uint64_t opened =
-        record.client_chosen ? dtkv_record_read_word (data + whole - DTKV_OPENED_BYTES) : record.id;
-    if (opened == 0 || opened > self->header.applied_index ||
-        (sessions->last && sessions->last->opened >= opened) ||
-        dtkv_sessions_find (sessions, record.id, 0)) {
-        return DT_ERR_CORRUPT;
-    }
-    self->session = dtkv_sessions_add (&self->store->sessions, record.id, opened, record.ttl_ms,
-                                       record.deadline_ms, record.ack);
-    dtkv_sessions_give (&self->store->sessions, self->session, principal);
-    if (record.identified) {
-        dtkv_sessions_identify (&self->store->sessions, self->session, &identity);
-    }
-    self->replies_left = record.replies;
-    self->seq = record.ack - 1;
-    self->sessions++;
-    return (s_take_t) (whole + identity_bytes);
-}
-
-static s_take_t s_take_reply (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
-{
-    dt_assert (self->session);
-    dtkv_kept_reply_t reply;
-    if (bytes < DTKV_REPLY_BYTES) {
-        return 0;
-    }
-    dtkv_record_read_reply (data, &reply);
-    bool sound = reply.seq > self->seq &&
-                 reply.seq - self->session->ack < DTKV_SESSION_REPLIES_CEILING &&
-                 reply.index <= self->header.applied_index &&
-                 (reply.code < DTKV_RESULT_COUNT || reply.code == DTKV_DENIED ||
-                  (reply.code == DTKV_OUTCOME_UNKNOWN && dtkv_header_is_one_tree (&self->header))) &&
-                 reply.bytes <= DTKV_REPLY_BODY_CEILING;
-    if (!sound) {
-        return DT_ERR_CORRUPT;
-    }
-    size_t whole = DTKV_REPLY_BYTES + (size_t) reply.bytes;
-    if (bytes < whole) {
-        return 0;
-    }
-    const uint8_t *body = data + DTKV_REPLY_BYTES;
-    if (reply.bytes == 1 && body[0] == 0xc0) {
-        return DT_ERR_CORRUPT; // nil is written as nothing
-    }
-    dtkv_sessions_keep (&self->store->sessions, self->session, reply.seq, reply.index,
-                        (int) reply.code, body, reply.bytes);
-    self->seq = reply.seq;
-    self->replies_left--;
-    if (self->is_checking && self->replies_left == 0) {
-        dtkv_sessions_drop_replies (&self->store->sessions, self->session);
-    }
-    return (s_take_t) whole;
-}
-
 // Who owns nodes is a session.
 static bool s_sound_owners (const dtkv_restore_t *self)
 {
@@ -445,7 +356,7 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
         return rc;
     }
     const dtkv_loading_t loading = s_loading (self);
-    if (!self->depth || self->sessions != self->header.sessions ||
+    if (!self->depth || self->load.count != self->header.sessions ||
         self->store->tree.table.nodes + self->dropped_nodes != self->header.nodes ||
         !s_sound_owners (self) || DTKV_FIRST_OF (DTKV_SAVING_ORDER, end_load, &loading) != 0 ||
         digest != dtkv_store_digest (self->store)) {
@@ -453,9 +364,7 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
     }
     if (!dt_planted (DT_PLANTED_SNAPSHOT_WITHOUT_RULES)) {
         // A snapshot has no level. If a lower one is told afterwards, the rules are read again.
-        if (!self->store->command) { // An application's group never reads the narrow verbs.
-            self->store->usual.unknown_rights = 0;
-        }
+        self->store->usual.unknown_rights = 0;
         dtkv_store_renew_access (self->store);
         if (self->header.guarded != dtkv_store_is_guarded (self->store)) {
             return DT_ERR_CORRUPT;
@@ -492,14 +401,15 @@ static s_take_t s_take (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
     if (!self->header_read) {
         return s_take_header (self, data, bytes);
     }
-    if (self->replies_left) {
-        return s_take_reply (self, data, bytes);
+    if (self->load.replies_left) {
+        return session_load_take (&self->load, data, bytes);
     }
     switch (data[0]) {
     case DTKV_RECORD_NODE:
         return s_take_node (self, data, bytes);
     case DTKV_RECORD_SESSION:
-        return s_take_session (self, data, bytes);
+        return self->depth && !self->is_in_modules ? session_load_take (&self->load, data, bytes)
+                                                   : DT_ERR_CORRUPT;
     default:
         return s_take_for_module (self, data, bytes);
     }
@@ -553,7 +463,7 @@ static size_t s_take_all (dtkv_restore_t *self, const uint8_t *data, size_t byte
     size_t taken = 0;
     size_t foreseen = 0;
     while (taken < bytes) {
-        if (taken >= foreseen && self->path.bytes > 0 && !self->session && !self->is_checking) {
+        if (taken >= foreseen && self->path.bytes > 0 && self->load.count == 0 && !self->is_checking) {
             foreseen = taken + s_foresee (self, data + taken, bytes - taken);
         }
         s_take_t step = s_take (self, data + taken, bytes - taken);

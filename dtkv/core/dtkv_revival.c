@@ -5,19 +5,13 @@
 
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/dtkv_void.h"
-#include "raft/core/raft_types.h"
 #include "transport/protocol/protocol_index.h"
 
 void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
 {
     dtkv_tree_t *tree = &self->tree;
-    // Each revival that this replica has missed may have leapt too.
-    const uint64_t revival = raft_term_revival (entry->term);
-    const uint64_t leaps = revival > tree->revivals ? revival - tree->revivals : 1;
     const uint64_t index = entry->index + tree->index_offset;
-    const uint64_t by_time = protocol_index_of_time (entry->wall_ms);
-    const uint64_t rise = (by_time > index ? by_time - index : 0) + leaps * PROTOCOL_INDEX_LEAP;
-    tree->revivals += leaps;
+    const uint64_t rise = session_ops_revive (entry, tree->index_offset, &tree->revivals);
     tree->index_offset += rise;
     // A watcher that has seen lost writes must not resume as if it had missed nothing.
     tree->forgotten = index + rise;
@@ -50,9 +44,4 @@ void dtkv_store_leap (dtkv_store_t *self, const dt_entry_t *entry)
     if (to > from && last < PROTOCOL_INDEX_MAX) {
         dtkv_store_skip (self, last, last + (to - from));
     }
-}
-
-uint64_t dtkv_store_rules_offset (const dtkv_store_t *self)
-{
-    return self->tree.revivals * PROTOCOL_INDEX_LEAP;
 }

@@ -1,11 +1,11 @@
 // What entries do with sessions: open, use, keep alive, close.
 //
-// This stands before whatever carries the writes out, a tree or an application's machine: it sees a
-// write only if its session lives and has not done it before. Each use of a session finds it by
-// s_find, so who may use one is decided there. Only renewing and closing also find shared sessions.
+// This adds to session_ops.h what only a tree has: keys that end with a session, guests, shared and void
+// sessions, and shares of kept replies.
 
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_closing.h"
+#include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/dtkv_void.h"
 #include "dtkv/core/modules/cross/dtkv_claims.h"
@@ -16,13 +16,6 @@
 #include "dtkv/core/ops/dtkv_share.h"
 #include "raft/session/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_label.h"
-
-// The session that an entry names. NULL: there is none for whoever asks; DTKV_SESSION_UNKNOWN.
-static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
-{
-    return dtkv_session_for (&self->sessions, id, self->cluster_time_ms, self->who);
-}
 
 // Only the node that a client has asked knows its id. If that is the leader, it needs the id in a move.
 static void s_note_sender (dtkv_store_t *self, dtkv_session_t *session)
@@ -37,23 +30,11 @@ static void s_note_sender (dtkv_store_t *self, dtkv_session_t *session)
 
 static int s_open (dtkv_store_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms)
 {
-    uint64_t principal = self->access.in_force ? self->who->number : 0;
-    if (self->access.in_force && principal != DTKV_ACCESS_LOCAL) {
-        int refusal = dtkv_store_permit_anything (self);
-        if (refusal) {
-            return refusal;
-        }
-        refusal = dtkv_share_judge_session (&self->tree, &self->sessions, self->who, self->why);
-        if (refusal) {
-            return refusal;
-        }
-    }
-    int code = dtkv_sessions_open (&self->sessions, id, index, ttl_ms, self->cluster_time_ms);
+    const dtkv_permit_t permit = dtkv_store_permit (self, &self->access, self->who);
+    const session_opening_t opening = {id, index, ttl_ms, self->cluster_time_ms, self->tree.has_shares};
+    const int code = session_ops_open (&self->sessions, &permit, &opening);
     if (!code) {
         s_note_sender (self, self->sessions.last);
-    }
-    if (!code && principal) {
-        dtkv_sessions_give (&self->sessions, self->sessions.last, principal);
     }
     return code;
 }
@@ -83,54 +64,6 @@ static void s_pass_on (dtkv_store_t *self, dtkv_session_t *session)
     }
 }
 
-// The entry has opened or renewed this session.
-static int s_answer (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session,
-                     dt_buffer_t *body)
-{
-    const msgpack_slice_t label =
-        protocol_label_find ((msgpack_slice_t){entry->payload, entry->payload_bytes});
-    dtkv_sessions_label (&self->sessions, session, label.data, label.bytes);
-    msgpack_write_array (body, 2);
-    msgpack_write_uint (body, session->id);
-    msgpack_write_uint (body, session->ttl_ms);
-    return DTKV_SUCCESS;
-}
-
-static void s_decode_open (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    request->session.ttl_ms = msgpack_cursor_uint (&decoder->cursor);
-    if (request->session.ttl_ms < DTKV_SESSION_TTL_MS_MIN ||
-        request->session.ttl_ms > DTKV_SESSION_TTL_MS_MAX) {
-        dtkv_decoder_refuse (decoder, DTKV_INVALID_TTL);
-    }
-}
-
-// A client-chosen id is never one that the store gives, now or later: who had a session that ended
-// must not take another one's for it.
-static void s_decode_open_as (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    request->session.id = msgpack_cursor_uint (&decoder->cursor);
-    request->session.ttl_ms = msgpack_cursor_uint (&decoder->cursor);
-    // Older versions skip a third element of a log entry, whatever it is. So one that is not a boolean
-    // stays an unknown element, and is not an error.
-    msgpack_cursor_t *cursor = &decoder->cursor;
-    if (decoder->left > 0 && msgpack_cursor_kind (cursor) == MSGPACK_KIND_BOOL) {
-        decoder->left--;
-        request->session.is_shared = msgpack_cursor_bool (cursor);
-    }
-    dtkv_require (&decoder->cursor, request->session.id >= DTKV_SESSION_CLIENT_CHOSEN);
-    if (request->session.ttl_ms < DTKV_SESSION_TTL_MS_MIN ||
-        request->session.ttl_ms > DTKV_TTL_MS_MAX) {
-        dtkv_decoder_refuse (decoder, DTKV_INVALID_TTL);
-    }
-}
-
-// [ session-id ]
-static void s_decode_session (dtkv_request_t *request, dtkv_decoder_t *decoder)
-{
-    request->session.id = msgpack_cursor_uint (&decoder->cursor);
-}
-
 static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_request_t *request)
 {
     // Who may do nothing neither learns which ids are taken nor ends anything.
@@ -156,15 +89,6 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
         return s_open_shared (self, request->session.id, entry->index, request->session.ttl_ms);
     }
     return s_open (self, request->session.id, entry->index, request->session.ttl_ms);
-}
-
-// The audit names the owner, who cannot be looked up once the session is gone.
-static void s_note_closing (dtkv_store_t *self, const dt_entry_t *entry, uint64_t id)
-{
-    const dtkv_session_t *session = dtkv_sessions_find (&self->sessions, id, self->cluster_time_ms);
-    if (session) {
-        self->closing = (dtkv_closing_t){entry->index, id, session->principal};
-    }
 }
 
 void dtkv_store_end_session (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session)
@@ -215,15 +139,16 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN) {
         code = s_open (self, entry->index, entry->index, request.session.ttl_ms);
         return code ? dtkv_answer_nil (body, code)
-                    : s_answer (self, entry, self->sessions.last, body);
+                    : session_ops_answer (&self->sessions, entry, self->sessions.last, body);
     }
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN_AS) {
         code = s_open_as (self, entry, &request);
         return code ? dtkv_answer_nil (body, code)
-                    : s_answer (self, entry, self->sessions.last, body);
+                    : session_ops_answer (&self->sessions, entry, self->sessions.last, body);
     }
     if (!code && entry->operation == PROTOCOL_SESSION_CLOSE) {
-        s_note_closing (self, entry, request.session.id);
+        session_ops_note_closing (&self->sessions, entry, request.session.id, self->cluster_time_ms,
+                                  &self->closing);
     }
     dtkv_session_t *session = code
                                   ? NULL
@@ -244,16 +169,7 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     s_note_sender (self, session);
     dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
     s_pass_on (self, session);
-    return s_answer (self, entry, session, body);
-}
-
-static int s_repeat (const dtkv_kept_reply_t *kept, dt_buffer_t *body)
-{
-    if (kept->bytes == 0) {
-        return dtkv_answer_nil (body, (int) kept->code);
-    }
-    dt_buffer_append (body, kept->body, kept->bytes);
-    return (int) kept->code;
+    return session_ops_answer (&self->sessions, entry, session, body);
 }
 
 static size_t s_value_bytes (const void *tree, const uint8_t *path, size_t bytes)
@@ -350,14 +266,8 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
                             dtkv_outcome_t *outcome)
 {
     const dtkv_kept_reply_t *kept = NULL;
-    dtkv_session_t *session = s_find (self, entry->session_id);
-    if (session && dtkv_session_is_client_chosen (session) &&
-        (entry->session_seq || dtkv_session_is_guest (session) ||
-         dtkv_principal_is_shared (session->principal))) {
-        // Another session may have had the id, and done this already. A guest has no client. No write
-        // runs under a shared session, not even one of the local administrator.
-        session = NULL;
-    }
+    dtkv_session_t *session =
+        session_ops_find_writer (&self->sessions, entry, self->cluster_time_ms, self->who);
     int code = session ? s_admit (self, entry, session, &kept) : DTKV_SESSION_UNKNOWN;
     if (dt_planted (DT_PLANTED_SUBTREE_RETRY_REDIRECTED) && kept &&
         kept->index < self->tree.migration->switch_index) {
@@ -369,19 +279,33 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
         return;
     }
     if (kept && !dt_planted (DT_PLANTED_RETRY_HAPPENS_AGAIN)) {
-        *outcome = (dtkv_outcome_t){s_repeat (kept, body), kept->index, true};
+        *outcome = session_ops_repeat (kept, body);
         return;
     }
     size_t start = body->bytes;
     outcome->code = dtkv_store_write (self, entry, body);
     // A refusal because of a move or an obstacle has changed nothing, and the write is repeated.
     const bool is_final = (outcome->code < DTKV_BUSY && self->obstacle == RAFT_OBSTACLE_NONE) ||
-                          outcome->code == DTKV_DENIED || outcome->code == DTKV_OUTCOME_UNKNOWN ||
-                          self->command;
+                          outcome->code == DTKV_DENIED || outcome->code == DTKV_OUTCOME_UNKNOWN;
     if (entry->session_seq && !kept && is_final) {
         dtkv_sessions_keep (&self->sessions, session, entry->session_seq, entry->index,
                             outcome->code, body->data + start, body->bytes - start);
     }
+}
+
+static void s_decode_open (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    session_ops_decode (PROTOCOL_SESSION_OPEN, &request->session, decoder);
+}
+
+static void s_decode_open_as (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    session_ops_decode (PROTOCOL_SESSION_OPEN_AS, &request->session, decoder);
+}
+
+static void s_decode_session (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    session_ops_decode (PROTOCOL_SESSION_CLOSE, &request->session, decoder);
 }
 
 DTKV_DEFINE (session_open, 1, s_decode_open);

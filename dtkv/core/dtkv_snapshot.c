@@ -25,7 +25,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_private.h"
-#include "raft/session/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_node_record.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 typedef enum {

@@ -1,6 +1,5 @@
 #include "dtkv/core/dtkv_store.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,12 +14,13 @@
 #include "dtkv/core/modules/topics/dtkv_feed_span.h"
 #include "dtkv/core/modules/topics/dtkv_timers_due.h"
 #include "dtkv/core/ops/dtkv_audit.h"
-#include "dtkv/core/ops/dtkv_definitions.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "raft/session/dtkv_rules.h"
+#include "dtkv/core/ops/dtkv_rules_copy.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_index.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
@@ -67,8 +67,6 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     dtkv_history_init (&self->history, options->history_bytes_max, options->history_share);
     self->history.focus = options->focus;
     self->history_saved_above = options->history_saved_above;
-    self->command = options->command;
-    self->command_argument = options->command_argument;
     self->tree.group_id = options->group_id;
     self->tree.history = options->history_bytes_max ? &self->history : NULL;
     self->tree.audit = options->audit;
@@ -117,8 +115,7 @@ void dtkv_store_renew_access (dtkv_store_t *self)
 
 bool dtkv_store_is_guarded (const dtkv_store_t *self)
 {
-    return self->access.in_force ||
-           dtkv_session_owners_count (&self->sessions.owners, 0) < self->sessions.count;
+    return dtkv_sessions_are_guarded (&self->sessions, &self->access);
 }
 
 bool dtkv_store_attaches (const dtkv_store_t *self)
@@ -130,25 +127,6 @@ int dtkv_store_permit_anything (const dtkv_store_t *self)
 {
     const dtkv_permit_t permit = dtkv_store_permit (self, &self->access, self->who);
     return dtkv_permit_anything (&permit);
-}
-
-// State machines of applications have no paths: rules name the group.
-static int s_permit_group (const dtkv_store_t *self, const dtkv_access_t *access,
-                           const dtkv_principal_t *who, uint32_t right)
-{
-    char name[32];
-    int bytes = snprintf (name, sizeof name, "group:%u", self->tree.group_id);
-    const dtkv_permit_t permit = dtkv_store_permit (self, access, who);
-    return dtkv_permit_path (&permit, right, (const uint8_t *) name, (size_t) bytes);
-}
-
-int dtkv_store_may_query (const dtkv_store_t *self, uint64_t who)
-{
-    const dtkv_access_t *access = dtkv_store_access (self);
-    dt_buffer_clear (self->why);
-    return access->in_force
-               ? s_permit_group (self, access, dtkv_access_who (access, who), PROTOCOL_RIGHT_READ)
-               : 0;
 }
 
 // The entry as it is carried out: by a principal whose number means the same for ever, instead of
@@ -186,6 +164,12 @@ const dtkv_access_t *dtkv_store_own_access (const dtkv_store_t *self)
     return &self->access;
 }
 
+dtkv_rules_state_t dtkv_store_rules (dtkv_store_t *self)
+{
+    return (dtkv_rules_state_t){&self->access, &self->newer, &self->usual, dtkv_store_log_index (self),
+                                self->tree.revivals * PROTOCOL_INDEX_LEAP};
+}
+
 void dtkv_store_guard_by (dtkv_store_t *self, const dtkv_access_t *newer)
 {
     self->newer = newer;
@@ -197,18 +181,6 @@ const dtkv_access_t *dtkv_store_access (const dtkv_store_t *self)
 }
 
 // --- writes --------------------------------------------------------------------------------------
-
-static int s_command (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
-{
-    int code = self->access.in_force
-                   ? s_permit_group (self, &self->access, self->who, PROTOCOL_RIGHT_WRITE)
-                   : 0;
-    if (code) {
-        msgpack_write_nil (body);
-        return code;
-    }
-    return self->command (self->command_argument, entry, body);
-}
 
 // Put there by the group's leader, on behalf of nobody.
 static int s_take_rules (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
@@ -223,16 +195,15 @@ static int s_take_rules (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_
         .now_ms = self->cluster_time_ms,
         .sessions = &self->sessions,
     };
-    int code = dtkv_rules_take (&context, &self->access, entry->payload, entry->payload_bytes);
+    int code = dtkv_rules_copy (&context, &self->access, entry->payload, entry->payload_bytes);
     msgpack_write_nil (body);
     return code;
 }
 
 int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
 {
-    if (__builtin_expect (!dtkv_has_tree || self->command || self->wrapped_write, 0)) {
-        return self->command ? s_command (self, entry, body)
-                             : self->wrapped_write (self, entry, body);
+    if (__builtin_expect (self->wrapped_write != NULL, 0)) {
+        return self->wrapped_write (self, entry, body);
     }
     dtkv_request_t request;
     uint16_t operation = entry->operation;
@@ -280,26 +251,31 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     return code;
 }
 
-static void s_tell_audit (const dtkv_store_t *self, const dt_entry_t *entry,
-                          const dtkv_outcome_t *outcome, msgpack_slice_t reply)
+static __attribute__ ((noinline)) void s_report (const dtkv_store_t *self, const dt_entry_t *sent,
+                                                 const dt_entry_t *entry,
+                                                 const dtkv_outcome_t *outcome,
+                                                 msgpack_slice_t reply, bool may_be_act)
 {
-    // What nobody asked for is not what `anyone` did.
-    const bool asked = entry->type == DT_ENTRY_COMMAND && entry->operation != DTKV_RULES_COPY;
-    // Release 0.6.0 takes a line's index for its position in the log, and may return below level 13.
-    const uint64_t offset = self->agreed.has_level_13 ? 0 : self->tree.index_offset;
-    dt_entry_t logged = *entry;
-    logged.index = dtkv_store_log_index (self);
-    const dtkv_applied_t applied = {
-        .entry = &logged,
-        .index = self->applied_index - offset,
-        .code = outcome->code,
-        .first_index =
-            outcome->repeated ? outcome->index - (outcome->index > offset ? offset : 0) : 0,
+    const session_applied_t applied = {
+        .entry = entry,
+        .key = sent->proven ? sent->principal : DTKV_ACCESS_NOBODY,
+        .index = self->applied_index,
+        .log_index = dtkv_store_log_index (self),
+        .group_id = self->tree.group_id,
+        .has_level_13 = self->agreed.has_level_13,
+        .outcome = outcome,
         .reply = reply,
-        .name = self->who && asked ? (msgpack_slice_t){self->who->name, self->who->name_bytes}
-                                   : (msgpack_slice_t){0},
+        .access = &self->access,
+        .who = self->who,
+        .closing = &self->closing,
+        .limits = &self->limits,
     };
-    dtkv_audit_tell (self->tree.audit, &applied, &self->limits);
+    if (may_be_act) {
+        dtkv_store_tell_act (self, &applied);
+    }
+    if (self->tree.audit) {
+        dtkv_audit_tell_applied (self->tree.audit, &applied);
+    }
 }
 
 // Rules out most entries without a look at their payload. An operation that needs only the right to
@@ -364,9 +340,7 @@ static void s_pass (dtkv_store_t *self, const dt_entry_t *entry)
     // Nothing expires during a freeze, because that could change the subtree after its last page.
     if (entry->type == DT_ENTRY_CLOCK && !dtkv_migration_is_frozen (self->tree.migration)) {
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
-        if (dtkv_has_tree) {
-            dtkv_timers_fire_due (&self->tree, entry, self->cluster_time_ms);
-        }
+        dtkv_timers_fire_due (&self->tree, entry, self->cluster_time_ms);
         dtkv_expire (&self->tree, &self->sessions, &change, self->cluster_time_ms,
                      dtkv_store_types (self));
         DTKV_CALL (DTKV_ENTRY_ORDER, expire, self, entry);
@@ -408,7 +382,7 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *sent, dt_buffe
     const size_t start = body->bytes;
     dt_entry_t resolved;
     const dt_entry_t *entry = s_begin (self, sent, &resolved);
-    if (dtkv_has_tree && self->history.bytes_max) {
+    if (self->history.bytes_max) {
         dtkv_store_pace_history (self, entry);
     }
     s_carry_out (self, entry, body, outcome);
@@ -418,20 +392,15 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *sent, dt_buffe
     }
     self->applied_index = sent->index + self->tree.index_offset; // The entry may have raised it.
     DTKV_CALL_HOT (end_entry, self, entry);
-    if (dtkv_has_tree &&
-        __builtin_expect (s_may_be_act (self, entry->operation, outcome->code), 0) &&
-        !s_comes_again (self)) {
-        dtkv_store_tell_act (self, entry, sent->proven ? sent->principal : DTKV_ACCESS_NOBODY,
-                             outcome);
-    }
-    if (dtkv_has_tree && __builtin_expect (self->tree.audit != NULL, 0) && !s_comes_again (self)) {
-        s_tell_audit (self, entry, outcome,
-                      (msgpack_slice_t){body->data + start, body->bytes - start});
+    const bool may_be_act = s_may_be_act (self, entry->operation, outcome->code);
+    if (__builtin_expect (may_be_act || self->tree.audit, 0) && !s_comes_again (self)) {
+        s_report (self, sent, entry, outcome,
+                  (msgpack_slice_t){body->data + start, body->bytes - start}, may_be_act);
     }
     if (__builtin_expect (self->tree.remains != NULL, 0)) {
         dtkv_temporaries_purge_earliest (&self->tree.temporaries);
     }
-    if (dtkv_has_tree && __builtin_expect (self->history.focus != NULL, 0)) {
+    if (__builtin_expect (self->history.focus != NULL, 0)) {
         dtkv_store_note_writer (self, entry);
     }
     self->who = NULL;
@@ -443,7 +412,7 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *sent, dt_buffe
     if (entry->wall_ms != self->setbacks.wall_ms) {
         dtkv_setbacks_observe (&self->setbacks, self->applied_index, entry->wall_ms);
     }
-    if (dtkv_has_tree && self->history.bytes_max) {
+    if (self->history.bytes_max) {
         dtkv_store_finish_history (self, entry);
     }
     DTKV_CALL_HOT (after_entry, self);

@@ -28,11 +28,10 @@
 #include "raft/machine/dt_machine.h"
 #include "raft/machine/raft_relay.h"
 #include "transport/protocol/protocol_changed.h"
+#include "raft/session/dtkv_rules.h"
+#include "raft/session/session_ops.h"
 
 typedef struct dtkv_store dtkv_store_t;
-
-// Carry out a write in the store's place: append the reply's body, return its code.
-typedef int (dtkv_command_fn) (void *argument, const dt_entry_t *entry, dt_buffer_t *body);
 
 // Told when a store begins to have quotas that span groups, and when it no longer has any or is
 // destroyed. The calls of one store alternate, and the first one says true.
@@ -52,10 +51,7 @@ typedef struct dtkv_store_options {
     dtkv_history_share_t *history_share; // borrowed: with other stores of the node; NULL: none
     struct dtkv_focus *focus; // Borrowed, for a replay of the past (dtkv_focus.h); otherwise NULL.
     uint64_t history_saved_above; // A history with a higher limit is saved with snapshots. 0: none is.
-    dtkv_command_fn *command; // NULL: it is a tree. Else only the sessions are used, and writes
-                              // that they admit are the command's (raft/session/machine/session_machine.h)
-    void *command_argument;
-    uint32_t group_id;        // by which rules name a command (`write group:103`), and moves a tree
+    uint32_t group_id;        // by which moves name a tree
     struct dtkv_audit *audit; // borrowed: hears what entries did (dtkv_audit.h); NULL: nobody does
     dtkv_act_fn *on_act;      // takes administrative entries if there is no audit; may be NULL
     void *act_argument;
@@ -68,13 +64,15 @@ typedef struct dtkv_store_options {
     struct raft_topic_outbox *outbox; // Borrowed: it gets the messages of topics. May be NULL.
 } dtkv_store_options_t;
 
-// How an entry ended.
-typedef struct dtkv_outcome {
-    int code;       // dtkv_result_t
-    uint64_t index; // to report: the entry's, or that of the entry that first carried out this
-                    // session seq; 0 for codes 31, 32 and 33: not carried out
-    bool repeated;  // the seq was carried out before; nothing changed but the session's deadline
-} dtkv_outcome_t;
+// Who hears what entries did, as in the options above.
+typedef struct {
+    struct dtkv_audit *audit;
+    dtkv_act_fn *on_act;
+    void *argument;
+} dtkv_recorder_t;
+
+// Record an entry of an application's group, as a store records its own.
+void dtkv_recorder_tell (const dtkv_recorder_t *self, const session_applied_t *applied);
 
 // Create an empty store: the root directory, nothing applied.
 dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options);
@@ -131,9 +129,6 @@ int dtkv_store_read_at (const dtkv_store_t *self, uint16_t operation, const void
 int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operation,
                          const void *body, size_t bytes, uint64_t now_ms, dt_buffer_t *reply);
 
-// May somebody query the state machine of which this store keeps the sessions? 0 or DTKV_DENIED.
-int dtkv_store_may_query (const dtkv_store_t *self, uint64_t who);
-
 // Why the last request was refused, for whoever sent it: a text that is valid until the next. NULL:
 // its code says it all.
 const char *dtkv_store_why (const dtkv_store_t *self);
@@ -151,8 +146,8 @@ uint32_t dtkv_store_quotas_near (const dtkv_store_t *self);
 // The rules that stand in the state itself, by which writes are judged.
 const dtkv_access_t *dtkv_store_own_access (const dtkv_store_t *self);
 
-// The same rules for use outside the group, with the lines that its feature level makes it ignore.
-void dtkv_store_copy_access (const dtkv_store_t *self, dtkv_access_t *copy);
+// The same for the board of the node.
+dtkv_rules_state_t dtkv_store_rules (dtkv_store_t *self);
 
 // Judge reads and watches by newer rules than those; borrowed, NULL: by its own. They are the
 // node's: the group's log may not have them yet.
@@ -167,9 +162,6 @@ uint64_t dtkv_store_applied_index (const dtkv_store_t *self);
 
 // That entry's position in the log.
 uint64_t dtkv_store_log_index (const dtkv_store_t *self);
-
-// What editions of the access rules add to positions in the log, so that a revival's are the latest.
-uint64_t dtkv_store_rules_offset (const dtkv_store_t *self);
 
 // What a reply says about the tracked path with this id (dtkv_tracks.h).
 protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id);

@@ -23,8 +23,8 @@ enum {
 
 // What is found out about one entry.
 typedef struct {
-    const dtkv_store_t *store;
-    uint64_t index;      // of the entry
+    const dtkv_store_t *store; // NULL in the group of an application
+    const session_applied_t *applied;
     bool is_done;        // it was carried out
     bool is_act;         // it is administrative
     dt_buffer_t details; // owned
@@ -130,16 +130,16 @@ static void s_find_changes_of_rules (s_finding_t *self)
 
 static void s_find_closed_session (s_finding_t *self)
 {
-    const dtkv_store_t *store = self->store;
-    const dtkv_closing_t *closing = &store->closing;
-    if (closing->index != self->index || !store->access.in_force) {
+    const session_applied_t *applied = self->applied;
+    const dtkv_closing_t *closing = applied->closing;
+    if (closing->index != applied->entry->index || !applied->access->in_force) {
         return;
     }
-    dt_assert (store->who); // while rules are in force, every entry is applied for a principal
-    if (closing->principal == store->who->number || dtkv_principal_is_shared (closing->principal)) {
+    dt_assert (applied->who); // while rules are in force, every entry is applied for a principal
+    if (closing->principal == applied->who->number || dtkv_principal_is_shared (closing->principal)) {
         return;
     }
-    const dtkv_principal_t *owner = dtkv_access_numbered (&store->access, closing->principal);
+    const dtkv_principal_t *owner = dtkv_access_numbered (applied->access, closing->principal);
     s_begin_detail (self, "");
     dt_buffer_printf (&self->details, "session %" PRIu64 " of ", closing->session_id);
     if (owner) {
@@ -157,31 +157,30 @@ static bool s_is_team (const dtkv_access_t *access, const dtkv_principal_t *who)
            !dtkv_access_may (access, who, PROTOCOL_RIGHT_ADMIN, rules, strlen (DTKV_ACCESS_PATH));
 }
 
-static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t key, int code)
+static void s_tell (const s_finding_t *self, const dtkv_recorder_t *recorder)
 {
-    const dtkv_store_t *store = self->store;
+    const session_applied_t *applied = self->applied;
     dt_assert (self->is_act);
-    dt_assert (store->tree.audit || store->on_act);
-    const dtkv_principal_t *who = dtkv_access_who (&store->access, key);
+    const dtkv_principal_t *who = dtkv_access_who (applied->access, applied->key);
     dt_assert (who); // an unknown key is `anyone`
     const dtkv_act_t act = {
-        .wall_ms = entry->wall_ms,
-        .operation = protocol_operation_name (entry->operation),
-        .group_id = store->tree.group_id,
-        .index = dtkv_store_log_index (store),
-        .principal = entry->principal,
+        .wall_ms = applied->entry->wall_ms,
+        .operation = protocol_operation_name (applied->entry->operation),
+        .group_id = applied->group_id,
+        .index = applied->log_index,
+        .principal = applied->entry->principal,
         .name = {who->name, who->name_bytes},
-        .key = key,
+        .key = applied->key,
         .details = {self->details.data, self->details.bytes},
-        .code = (uint32_t) code,
-        .is_of_team = s_is_team (&store->access, who),
-        .pacer = store->tree.pacer,
+        .code = (uint32_t) applied->outcome->code,
+        .is_of_team = s_is_team (applied->access, who),
+        .pacer = self->store ? self->store->tree.pacer : NULL,
     };
     dt_assert (act.operation); // only writes get here, and each has a row
-    if (store->tree.audit) {
-        dtkv_audit_note_act (store->tree.audit, &act);
+    if (recorder->audit) {
+        dtkv_audit_note_act (recorder->audit, &act);
     } else {
-        store->on_act (store->act_argument, &act);
+        recorder->on_act (recorder->argument, &act);
     }
 }
 
@@ -193,22 +192,24 @@ static bool s_may_skip (const dt_entry_t *entry)
     return operation == PROTOCOL_VERSIONS_SET || operation == PROTOCOL_MOUNT;
 }
 
-void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uint64_t key,
-                          const dtkv_outcome_t *outcome)
+static void s_tell_act (const dtkv_store_t *store, const dtkv_recorder_t *recorder,
+                        const session_applied_t *applied)
 {
+    const dt_entry_t *entry = applied->entry;
+    const dtkv_outcome_t *outcome = applied->outcome;
     dt_assert (entry->index > 0); // in an act, 0 means that no entry carried it
-    dt_assert (entry->index == self->applied_index || entry->operation >= PROTOCOL_ROWS ||
+    dt_assert (entry->index == applied->index || entry->operation >= PROTOCOL_ROWS ||
                entry->operation == PROTOCOL_RAISE_INDEX || s_may_skip (entry));
-    if ((!self->tree.audit && !self->on_act) || entry->type != DT_ENTRY_COMMAND ||
+    if ((!recorder->audit && !recorder->on_act) || entry->type != DT_ENTRY_COMMAND ||
         !protocol_is (entry->operation, PROTOCOL_KIND_WRITE) || outcome->repeated ||
         outcome->code < 0 || outcome->code == DTKV_MOVED) { // The mounted group records it.
         return;
     }
     s_finding_t finding = {
-        self, entry->index, dtkv_act_is_done ((uint32_t) outcome->code), false, {0}};
+        store, applied, dtkv_act_is_done ((uint32_t) outcome->code), false, {0}};
     if (protocol_is_of_sessions (entry->operation)) {
         s_find_closed_session (&finding);
-    } else if (!self->command) {
+    } else if (store) {
         s_find_changes_of_rules (&finding);
         s_find_in_request (&finding, entry->operation,
                            (msgpack_slice_t){entry->payload, entry->payload_bytes});
@@ -218,7 +219,22 @@ void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uin
     }
     dt_assert (finding.is_act || finding.details.bytes == 0); // nothing that was found is dropped
     if (finding.is_act) {
-        s_tell (&finding, entry, key, outcome->code);
+        s_tell (&finding, recorder);
     }
     dt_buffer_deinit (&finding.details);
+}
+
+void dtkv_store_tell_act (const dtkv_store_t *self, const session_applied_t *applied)
+{
+    s_tell_act (self, &(dtkv_recorder_t){self->tree.audit, self->on_act, self->act_argument}, applied);
+}
+
+void dtkv_recorder_tell (const dtkv_recorder_t *self, const session_applied_t *applied)
+{
+    if (protocol_is_of_sessions (applied->entry->operation)) {
+        s_tell_act (NULL, self, applied);
+    }
+    if (self->audit) {
+        dtkv_audit_tell_applied (self->audit, applied);
+    }
 }

@@ -5,21 +5,6 @@
 #include "raft/session/dtkv_digest.h"
 
 // Each part adds 0 while it is not in use, so the digest is then the one that older programs compute.
-static uint64_t s_agreed (const dtkv_store_t *self)
-{
-    const dtkv_agreed_t *agreed = &self->agreed;
-    const uint64_t first = (uint64_t) agreed->transaction_ms_max << 1 | agreed->quotas;
-    uint64_t words[] = {first,
-                        agreed->key_bytes_max,
-                        agreed->value_bytes_max,
-                        agreed->depth_max,
-                        agreed->batch_items_max,
-                        agreed->sessions_max};
-    return dtkv_agreed_is_empty (agreed)
-               ? 0
-               : dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0);
-}
-
 static uint64_t s_erasures (const dtkv_tree_t *tree)
 {
     return tree->erased == 0 && tree->erasures.bytes == 0
@@ -30,7 +15,7 @@ static uint64_t s_erasures (const dtkv_tree_t *tree)
 
 static uint64_t s_beside_nodes (const dtkv_store_t *self)
 {
-    return s_agreed (self) + dt_hash_mix (self->tree.forgotten) + s_erasures (&self->tree) +
+    return dtkv_digest_agreed (&self->agreed) + dt_hash_mix (self->tree.forgotten) + s_erasures (&self->tree) +
            3 * dt_hash_mix (self->tree.spared) + DTKV_SUM (DTKV_ENTRY_ORDER, digest, self);
 }
 

@@ -5,11 +5,6 @@
 #include "dtkv/core/dtkv_store_private.h"
 #include "transport/protocol/protocol_operation.h"
 
-static uint32_t s_either (uint32_t agreed, uint32_t usual)
-{
-    return agreed > 0 ? agreed : usual;
-}
-
 // A copy of the rules can arrive before the group has the level for all of their lines.
 static void s_follow_rights (dtkv_store_t *self)
 {
@@ -38,24 +33,16 @@ static void s_follow_level (dtkv_store_t *self)
 
 void dtkv_store_agree_on_sessions (dtkv_store_t *self, uint32_t sessions_max)
 {
-    const uint32_t of_node = self->agreed.has_level_13 ? 0 : self->node_sessions_max;
     self->agreed.sessions_max = sessions_max;
-    self->limits.sessions_max =
-        s_either (sessions_max, s_either (of_node, self->usual.sessions_max));
+    dtkv_agreed_limit (&self->agreed, &self->usual, self->node_sessions_max, &self->limits);
 }
 
 void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
 {
     const bool quotas = self->agreed.quotas || agreed->quotas;
-    const dtkv_limits_t *usual = &self->usual;
-    dtkv_limits_t *limits = &self->limits;
     self->agreed = *agreed;
     self->agreed.quotas = quotas;
-    limits->key_bytes_max = s_either (agreed->key_bytes_max, usual->key_bytes_max);
-    limits->value_bytes_max = s_either (agreed->value_bytes_max, usual->value_bytes_max);
-    limits->depth_max = s_either (agreed->depth_max, usual->depth_max);
-    limits->batch_items_max = s_either (agreed->batch_items_max, usual->batch_items_max);
-    limits->transaction_ms_max = agreed->transaction_ms_max;
+    self->limits.transaction_ms_max = agreed->transaction_ms_max;
     dtkv_store_agree_on_sessions (self, agreed->sessions_max);
     s_follow_level (self);
 }
@@ -64,10 +51,6 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
 {
     self->agreed.has_level_13 = level >= DT_LEVEL_SAFE_DEFAULTS;
     dtkv_store_agree_on_sessions (self, self->agreed.sessions_max);
-    if (self->command) { // Beside an application's machine, no earlier level has changed anything.
-        self->tree.has_shares = level >= DT_LEVEL_CORRECTIONS;
-        return;
-    }
     self->agreed.reply_shares =
         level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
     self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
@@ -79,14 +62,4 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
     self->agreed.has_many_rates = level >= DT_LEVEL_MANY_RATES;
     self->agreed.carries_marks = level >= DT_LEVEL_INHERITED_MARKS;
     s_follow_level (self);
-}
-
-void dtkv_store_copy_access (const dtkv_store_t *self, dtkv_access_t *copy)
-{
-    dtkv_access_copy (copy, &self->access);
-    if (self->usual.unknown_rights != 0) {
-        dtkv_limits_t limits = self->usual;
-        limits.unknown_rights = 0;
-        dtkv_access_build (copy, &self->tree, &limits);
-    }
 }

@@ -8,18 +8,11 @@
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/ops/dtkv_types.h"
-#include "raft/session/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_access_tree.h"
 #include "dtkv/core/tree/dtkv_history_dates.h"
 #include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_setbacks.h"
 #include "dtkv/core/tree/dtkv_tree.h"
-
-// The session that an entry closed or tried to close. It is not a part of the state.
-typedef struct {
-    uint64_t index;      // of the entry; 0: none has yet
-    uint64_t session_id; // of a session that was open then
-    uint64_t principal;  // whose session it was
-} dtkv_closing_t;
 
 struct dtkv_store {
     dtkv_limits_t limits; // in force
@@ -36,8 +29,6 @@ struct dtkv_store {
     const dtkv_principal_t *who; // asked for the entry being applied; NULL: it is not judged
     struct dtkv_pasts *pasts;    // owned: what reads of the past found in the history
     dt_buffer_t *why;            // owned: text of what was refused last; empty: nothing was
-    dtkv_command_fn *command;    // as the options say
-    void *command_argument;
     bool history_may_rest;
     bool is_history_inherited; // Its limit is the node's, not the group's own.
     uint64_t history_saved_above; // As the options say.
@@ -110,8 +101,7 @@ bool dtkv_store_attaches (const dtkv_store_t *self);
 // May he for whom the entry is applied do anything at all? 0 or DTKV_DENIED.
 int dtkv_store_permit_anything (const dtkv_store_t *self);
 
-// Carry out a write: the tree's, or the command's in its place. Appends the reply's body, returns
-// its code.
+// Carry out a write. Appends the reply's body, returns its code.
 int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body);
 
 // As dtkv_store_apply, but no module is asked whether it wraps the entry.
@@ -130,9 +120,8 @@ void dtkv_store_end_session (dtkv_store_t *self, const dt_entry_t *entry, dtkv_s
 int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body);
 
 // Report the entry that was just applied if it is an administrative act (dtkv_store_acts.c). Call it
-// before the access index is renewed. key: what the sender's connection proved.
-void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uint64_t key,
-                          const dtkv_outcome_t *outcome);
+// before the access index is renewed.
+void dtkv_store_tell_act (const dtkv_store_t *self, const session_applied_t *applied);
 
 // Renew the access index, and end what the rules no longer allow. With the tree's `needs_review` it
 // looks at everything, even if the entry has revoked nothing.

@@ -7,7 +7,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/tracks/dtkv_tracks.h"
 #include "dtkv/core/modules/versions/dtkv_versions_ops.h"
-#include "dtkv/core/ops/dtkv_definitions.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
@@ -217,11 +217,6 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         } else if (!code) {
             code = DTKV_NOT_FOUND;
         }
-    }
-    if (!dtkv_has_tree) { // The read is about sessions.
-        const dtkv_view_t view = dtkv_store_view (self, now_ms, access->in_force ? &permit : NULL);
-        return code ? dtkv_answer_nil (reply, code)
-                    : dtkv_run_read (&view, operation, &request, reply);
     }
     if (operation == DTKV_CROSS) {
         return dtkv_store_read_step (noting, (msgpack_slice_t){body, bytes}, now_ms, reply);

@@ -208,7 +208,7 @@ static int s_judge_guest (dtkv_store_t *self, dtkv_guest_t *guest)
                             self->tree.group_id);
     }
     return has_rules && self->who->number != DTKV_ACCESS_LOCAL
-               ? dtkv_share_judge_session (&self->tree, sessions, self->who, self->why)
+               ? session_ops_judge (sessions, self->who, self->tree.has_shares, self->why)
                : 0;
 }
 

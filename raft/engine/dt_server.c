@@ -15,7 +15,7 @@
 #include "raft/engine/node_machine.h"
 #include "raft/engine/node_permit.h"
 #include "raft/engine/node_rpc.h"
-#include "dtkv/server/restore/node_restore.h"
+#include "raft/engine/node_store.h"
 #include "raft/engine/node_seed.h"
 
 enum {

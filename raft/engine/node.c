@@ -14,8 +14,6 @@
 #include "base/dt_heap_posix.h"
 #include "base/dt_memory.h"
 #include "base/dt_resources_posix.h"
-#include "dtkv/core/ops/dtkv_level.h"
-#include "dtkv/core/ops/dtkv_room.h"
 #include "raft/engine/watch_memory.h"
 #include "raft/engine/node_factory.h"
 #include "raft/engine/node_fit.h"
@@ -80,7 +78,6 @@ struct node {
     raft_memory_t memory;         // of the groups' states
     dtkv_watch_pool_t *watches;   // Owned: the memory for their watches.
     node_shares_t *shares;        // Owned: what each principal uses of the node.
-    dtkv_history_share_t history; // memory of their last changes
 };
 
 // --- data directory ------------------------------------------------------------------------------
@@ -219,7 +216,7 @@ static node_factory_t s_factory (node_t *self)
     return (node_factory_t){
         .config = self->config,
         .env = self->env,
-        .shares = {&self->history, &self->memory, self->rules.board, self->watches, self->store},
+        .shares = {&self->memory, self->rules.board, self->watches, self->store},
         .vfs = self->vfs,
         .cluster_id = self->cluster_id,
         .app = node_threads_has_apps (self->config) ? self->hosts.apps[0] : NULL,
@@ -352,7 +349,7 @@ static int s_new_node (node_t *self)
         .server_version = NODE_VERSION,
         .segment_bytes = s_segment_bytes (self),
         .memory = &self->memory,
-        .needs = dtkv_room_needed,
+        .needs = session_ops_room,
         .groups = groups,
         .groups_count = self->groups.count,
         .catalog = self->groups.catalog,
@@ -363,7 +360,7 @@ static int s_new_node (node_t *self)
         .on_wrong_directory = self->config->join ? NULL : s_on_wrong_directory,
         .wrong_directory_argument = self,
         .is_self_made = self->is_self_made,
-        .level = dtkv_operation_level,
+        .level = session_ops_level,
         .new_machine = node_factory_new_machine,
         .lacks_machine = node_factory_lacks_machine,
         .machine_argument = &self->factory,
@@ -501,7 +498,6 @@ int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *en
     node_t *self = dt_zalloc (1, sizeof *self);
     self->config = config;
     self->env = env;
-    self->history.bytes_max = config->history_bytes_total;
     self->watches = watch_memory_new (&self->memory, env->entropy (env));
     watch_memory_limit_clients (self->watches, config->client_watch_bytes_max);
     // The threads made here take no signals; who they belong to decides on those [ZMQ-12].
@@ -569,9 +565,9 @@ void node_memory (const node_t *self, uint64_t *bytes, uint64_t *bytes_max)
     *bytes_max = self->memory.bytes_max;
 }
 
-cluster_summary_t node_cluster_summary (const node_t *self)
+node_store_t *node_store_of (const node_t *self)
 {
-    return self->store ? node_store.summary (self->store) : (cluster_summary_t){0};
+    return self->store;
 }
 
 const data_dir_identity_t *node_identity (const node_t *self)

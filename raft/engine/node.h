@@ -7,9 +7,7 @@
 
 #include "base/dt_env.h"
 #include "base/dt_version.h"
-#include "dtkv/server/audit/node_audit.h"
 #include "raft/engine/node_config.h"
-#include "dtkv/cluster/reconciler/cluster_actor.h"
 #include "raft/group/raft_measures.h"
 #include "raft/hosting/raft_calls_thread.h"
 #include "storage/node/data_dir.h"
@@ -87,6 +85,12 @@ int node_watch (node_t *self);
 // Somebody has moved the audit file away: go on in a new one. Any thread.
 void node_reopen_audit (node_t *self);
 
+typedef struct {
+    uint64_t lines_lost; // that the file lacks
+    uint64_t bytes;      // of lines that are not in the file yet
+    bool failing;        // the last write failed, or has taken long
+} node_audit_state_t;
+
 // How the audit file is. Any thread.
 node_audit_state_t node_audit (const node_t *self);
 
@@ -119,8 +123,8 @@ int node_change_group (node_t *self, uint32_t operation, uint32_t group_id, cons
 // disk.
 int node_stop (node_t **self_p, uint64_t timeout_ms);
 
-// What the node knows about the cluster as a whole. All zero if it has no peer endpoint. Any thread.
-cluster_summary_t node_cluster_summary (const node_t *self);
+// What it has only together with the store (node_store.h). NULL in the engine.
+struct node_store *node_store_of (const node_t *self);
 
 // Which data directory the node has. Any thread; it lives as long as the node.
 const data_dir_identity_t *node_identity (const node_t *self);

@@ -94,18 +94,6 @@ static const dt_server_machine_t *s_find (const node_config_t *config, uint32_t 
     return found;
 }
 
-// The default of history-bytes-max. A group whose limit was raised has clients that depend on its history.
-enum { HISTORY_SAVED_ABOVE = 16 * 1024 * 1024 };
-
-static dtkv_store_options_t s_store_options (const node_config_t *config)
-{
-    dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
-    options.node_sessions_max = (uint32_t) config->sessions_max;
-    options.history_bytes_max = config->presets.values[GROUP_SETTING_HISTORY_BYTES_MAX];
-    options.history_saved_above = HISTORY_SAVED_ABOVE;
-    return options;
-}
-
 // NULL: the tree.
 static const dt_server_machine_t *s_choose (const node_config_t *config, uint32_t group_id,
                                             uint64_t wanted)
@@ -163,13 +151,6 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
                                 const node_machine_shares_t *shares)
 {
     uint64_t wanted = settings ? settings->values[GROUP_SETTING_MACHINE] : 0;
-    dtkv_store_options_t store = s_store_options (config);
-    store.hash_seed = env->entropy (env);
-    store.group_id = group_id;
-    store.history_share = shares ? shares->history : NULL;
-    if (shares && shares->store) {
-        node_store.listen (shares->store, &store);
-    }
     s_log_missing (config, group_id, wanted, env);
     const dt_server_machine_t *custom = s_choose (config, group_id, wanted);
     if (custom) {
@@ -178,7 +159,13 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
         if (!inner || inner->ops->speaks_protocol) {
             return inner;
         }
-        dt_machine_t *machine = session_machine_new (inner, custom->name, &store);
+        session_options_t options = {.limits = DTKV_LIMITS_DEFAULT,
+                                     .node_sessions_max = (uint32_t) config->sessions_max,
+                                     .group_id = group_id};
+        if (shares && shares->store) {
+            options.witness = node_store.witness (shares->store, group_id);
+        }
+        dt_machine_t *machine = session_machine_new (inner, custom->name, &options);
         if (disk.size > 0) {
             session_machine_use_disk (machine, &disk);
         }
@@ -188,7 +175,7 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
         return machine;
     }
     dt_assert (node_store.new_tree);
-    return node_store.new_tree (config, &store, env, shares);
+    return node_store.new_tree (config, group_id, env, shares);
 }
 
 bool node_machine_locate (dt_machine_t *machine, session_location_t location)
@@ -205,7 +192,7 @@ bool node_machine_locate (dt_machine_t *machine, session_location_t location)
 
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told)
 {
-    dtkv_store_options_t store = s_store_options (config);
-    store.limits.sessions_max = store.node_sessions_max;
-    dtkv_machine_limits (&store.limits, told);
+    dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
+    limits.sessions_max = (uint32_t) config->sessions_max;
+    dtkv_machine_limits (&limits, told);
 }

@@ -3,7 +3,6 @@
 #ifndef NODE_MACHINE_H
 #define NODE_MACHINE_H
 
-#include "dtkv/core/tree/dtkv_history.h"
 #include "raft/machine/dtkv_watch_pool.h"
 #include "raft/session/machine/rules_board.h"
 #include "raft/session/machine/session_machine.h"
@@ -14,7 +13,6 @@
 
 // What machines of a node have together, and its own part of that.
 typedef struct {
-    dtkv_history_share_t *history;
     raft_memory_t *memory; // what states take is counted there
     rules_board_t *rules;  // of who may do what
     dtkv_watch_pool_t *watches; // The memory for watches; may be NULL.
@@ -52,8 +50,5 @@ const char *node_machine_lack_tree (const node_config_t *config, uint32_t group_
 
 // The limits that machines of the node have, for hello.
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told);
-
-// The machine of a hidden group: a tree without history, audit, access rules or a limit on memory.
-dt_machine_t *node_machine_new_hidden (const dt_env_t *env, uint32_t group_id);
 
 #endif // NODE_MACHINE_H

@@ -1,8 +1,8 @@
 // node_store - what a node has only together with the store: trees, the cluster's catalog, the services
 // that span groups, and the audit log (ADR 0123).
 //
-// There are two implementations, and a library links one: store/ for libdongting-node and dtd, and
-// engine/ for libdongting-engine. Each also defines node_machine_talk and node_restore.
+// There are two implementations, and a library links one: dtkv/server/store for libdongting-node and
+// dtd, and raft/engine/alone for libdongting-engine. Each also defines node_machine_talk and node_restore.
 
 #ifndef NODE_STORE_H
 #define NODE_STORE_H
@@ -10,12 +10,12 @@
 #include "raft/engine/node.h"
 #include "raft/engine/node_groups.h"
 #include "raft/engine/node_machine.h"
+#include "raft/node/raft_node.h"
 
 typedef struct node_store node_store_t;
 
-typedef dt_machine_t *(node_tree_fn) (const node_config_t *config,
-                                      const dtkv_store_options_t *store, const dt_env_t *env,
-                                      const node_machine_shares_t *shares);
+typedef dt_machine_t *(node_tree_fn) (const node_config_t *config, uint32_t group_id,
+                                      const dt_env_t *env, const node_machine_shares_t *shares);
 
 // The engine has only `create`, which leaves *self_p NULL, and `serve`.
 typedef struct {
@@ -34,8 +34,8 @@ typedef struct {
     // Create the services, which follow these access rules.
     void (*heed) (node_store_t *self, rules_board_t *rules);
 
-    // Have a group's state machine report to the services. Also later, from any thread.
-    void (*listen) (node_store_t *self, dtkv_store_options_t *options);
+    // What an application's group reports its entries to. Also later, from any thread.
+    session_witness_t (*witness) (node_store_t *self, uint32_t group_id);
 
     // Add the services to the node's options, which are otherwise complete.
     void (*serve) (node_store_t *self, const peer_address_t *listening,
@@ -49,9 +49,17 @@ typedef struct {
     void (*hold_links) (node_store_t *self, bool holds);
     void (*reopen_audit) (node_store_t *self);
     node_audit_state_t (*audit) (const node_store_t *self);
-    cluster_summary_t (*summary) (const node_store_t *self);
 } node_store_ops_t;
 
 extern const node_store_ops_t node_store;
+
+// Fill the data directory of the settings, which must be empty or missing. The backup may come
+// through a pipe, or from standard input: `-`. A crash, or an error, leaves a directory that no
+// node starts with. Errors are logged with the remedy: those of node_backup_load and of the disk;
+// DT_ERR_INVALID: the settings do not fit; DT_ERR_FOREIGN: the directory is not empty;
+// DT_ERR_NOT_FOUND: the backup lacks a group that the settings name or a mount point leads to.
+// Without `salvage`, so does a doubtful backup, but a node can then start with the directory.
+int node_restore (const node_config_t *config, const char *backup, bool salvage,
+                  const dt_env_t *env);
 
 #endif // NODE_STORE_H

@@ -23,9 +23,6 @@
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol_usage.h"
 
-struct dtkv_node;
-struct dtkv_tree;
-
 // Where they stand. Their parts: `roles` and `who`.
 #define DTKV_ACCESS_PATH       "@access"
 #define DTKV_ACCESS_PATH_ROLES "@access.roles"
@@ -68,16 +65,15 @@ typedef struct {
 
 void dtkv_access_deinit (dtkv_access_t *self);
 
-// Read all rules of a tree again.
-void dtkv_access_build (dtkv_access_t *self, const struct dtkv_tree *tree,
-                        const dtkv_limits_t *limits);
-
-// Read those that the tree has noted as changed. The index must be up to date with all others.
-void dtkv_access_renew (dtkv_access_t *self, const struct dtkv_tree *tree,
-                        const dtkv_limits_t *limits);
-
 // Make a copy in constant time.
 void dtkv_access_copy (dtkv_access_t *copy, const dtkv_access_t *self);
+
+// The same for use outside the group, with the lines that these limits have made it ignore.
+void dtkv_access_copy_whole (dtkv_access_t *copy, const dtkv_access_t *self,
+                             const dtkv_limits_t *limits);
+
+// Set what the value of DTKV_ACCESS_PATH_COPY says. `index` is that of its last change.
+void dtkv_access_read_origin (dtkv_access_t *self, msgpack_slice_t value, uint64_t index);
 
 // Changes an index, which must not be used until dtkv_access_finish.
 typedef struct {
@@ -88,11 +84,11 @@ typedef struct {
 } dtkv_access_editor_t;
 
 void dtkv_access_put (dtkv_access_editor_t *self, const dtkv_rule_t *written);
+// The same for the value of a key, which in a copy begins with the principal's number.
+void dtkv_access_put_stored (dtkv_access_editor_t *self, dtkv_rule_t named, msgpack_slice_t value,
+                             uint64_t create_index);
 void dtkv_access_remove (dtkv_access_editor_t *self, const dtkv_rule_t *named);
 void dtkv_access_finish (dtkv_access_editor_t *self);
-
-// Is a node below `@access` of the kind that holds a rule?
-bool dtkv_access_is_rule (const struct dtkv_node *node);
 
 // Cut a directory of rules and a dot off a path. False: it does not begin so, or has further dots.
 bool dtkv_access_name_below (const dtkv_path_t *path, const char *directory, msgpack_slice_t *name);

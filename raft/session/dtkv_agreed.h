@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "raft/session/dtkv_limits.h"
+
 typedef struct {
     bool quotas;                 // all members know them, and those below `@quota` hold: for ever
     uint32_t key_bytes_max;      // as in dtkv_limits_t; 0: nothing was said, and the program's hold
@@ -44,6 +46,19 @@ static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)
     return !self->quotas && self->key_bytes_max == 0 && self->value_bytes_max == 0 &&
            self->depth_max == 0 && self->batch_items_max == 0 && self->transaction_ms_max == 0 &&
            self->sessions_max == 0;
+}
+
+// Set the limits that can be agreed on. Below level 13, each node may have its own for sessions.
+static inline void dtkv_agreed_limit (const dtkv_agreed_t *self, const dtkv_limits_t *usual,
+                                      uint32_t node_sessions_max, dtkv_limits_t *limits)
+{
+    limits->key_bytes_max = self->key_bytes_max ? self->key_bytes_max : usual->key_bytes_max;
+    limits->value_bytes_max = self->value_bytes_max ? self->value_bytes_max : usual->value_bytes_max;
+    limits->depth_max = self->depth_max ? self->depth_max : usual->depth_max;
+    limits->batch_items_max = self->batch_items_max ? self->batch_items_max : usual->batch_items_max;
+    limits->sessions_max = self->sessions_max                         ? self->sessions_max
+                           : node_sessions_max && !self->has_level_13 ? node_sessions_max
+                                                                      : usual->sessions_max;
 }
 
 #endif // DTKV_AGREED_H

@@ -51,7 +51,6 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/core/modules/dtkv_module_table.h"
 
 enum {
     OWNED = 1 << 8, // in the first word of a session
@@ -172,36 +171,30 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
     out->bytes += bytes;
 }
 
-void dtkv_record_write_node (const dtkv_node_t *node, uint32_t depth, const uint8_t *name,
-                             size_t name_bytes, dt_buffer_t *out)
+void dtkv_record_write_fields (const dtkv_node_record_t *record, const uint8_t *name,
+                               const uint8_t *value, dt_buffer_t *out)
 {
-    dtkv_record_write_copy (node, node, depth, name, name_bytes, out);
-}
-
-void dtkv_record_write_copy (const dtkv_node_t *node, const dtkv_node_t *original, uint32_t depth,
-                             const uint8_t *name, size_t name_bytes, dt_buffer_t *out)
-{
-    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-    uint8_t *place = dt_buffer_reserve (out, DTKV_NODE_BYTES + name_bytes + original->value_bytes);
+    const size_t bytes = DTKV_NODE_BYTES + (size_t) record->name_bytes + record->value_bytes;
+    uint8_t *place = dt_buffer_reserve (out, bytes);
     *place++ = DTKV_RECORD_NODE;
-    *place++ = (uint8_t) node->flags;
-    place = s_put_16 (place, depth);
-    place = s_put_16 (place, (uint32_t) name_bytes);
+    *place++ = record->flags;
+    place = s_put_16 (place, record->depth);
+    place = s_put_16 (place, record->name_bytes);
     place = s_put_16 (place, 0);
-    place = s_put_32 (place, original->value_bytes);
-    place = s_put_64 (place, node->create_index);
-    place = s_put_64 (place, node->modify_index);
-    place = s_put_64 (place, node->version);
-    place = s_put_64 (place, dtkv_node_child_version (node));
-    place = s_put_64 (place, node->create_ms);
-    place = s_put_64 (place, node->modify_ms);
-    place = s_put_64 (place, node->writer);
-    place = s_put_64 (place, lifetime.owner);
-    place = s_put_64 (place, lifetime.ttl_ms);
-    place = s_put_64 (place, lifetime.deadline_ms);
-    memcpy (place, name, name_bytes);
-    memcpy (place + name_bytes, dtkv_node_value (original), original->value_bytes);
-    out->bytes += DTKV_NODE_BYTES + name_bytes + original->value_bytes;
+    place = s_put_32 (place, record->value_bytes);
+    place = s_put_64 (place, record->create_index);
+    place = s_put_64 (place, record->modify_index);
+    place = s_put_64 (place, record->version);
+    place = s_put_64 (place, record->child_version);
+    place = s_put_64 (place, record->create_ms);
+    place = s_put_64 (place, record->modify_ms);
+    place = s_put_64 (place, record->writer);
+    place = s_put_64 (place, record->lifetime.owner);
+    place = s_put_64 (place, record->lifetime.ttl_ms);
+    place = s_put_64 (place, record->lifetime.deadline_ms);
+    memcpy (place, name, record->name_bytes);
+    memcpy (place + record->name_bytes, value, record->value_bytes);
+    out->bytes += bytes;
 }
 
 void dtkv_record_mark_wall (uint8_t *record)
@@ -404,74 +397,4 @@ int dtkv_record_read_end (const uint8_t *data, uint64_t *digest)
     }
     *digest = s_get_64 (data + 8);
     return 0;
-}
-
-static bool s_sound_lifetime (const dtkv_node_record_t *record)
-{
-    const dtkv_lifetime_t *lifetime = &record->lifetime;
-    bool temporary = record->flags & DTKV_NODE_TEMPORARY;
-    if (dtkv_lifetime_ends (lifetime) != temporary || lifetime->ttl_ms > DTKV_TTL_MS_MAX) {
-        return false;
-    }
-    if (!temporary) {
-        return lifetime->deadline_ms == 0 && !lifetime->attached;
-    }
-    if (lifetime->attached && !lifetime->owner) {
-        return false;
-    }
-    return record->depth > 0 && (lifetime->ttl_ms || lifetime->deadline_ms == UINT64_MAX);
-}
-
-// Of locks only the contenders end.
-static bool s_sound_flags (const dtkv_node_record_t *record)
-{
-    const uint32_t all = DTKV_NODE_DIRECTORY | DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY;
-    if ((record->flags & ~DTKV_NODE_DIRECTORY) == DTKV_NODE_TOPIC ||
-        record->flags == (DTKV_NODE_TOPIC | DTKV_NODE_TEMPORARY)) {
-        return record->depth > 0;
-    }
-    if (record->flags == DTKV_NODE_MOUNT ||
-        record->flags == (DTKV_NODE_TEMPORARY | DTKV_NODE_ATTACHED)) {
-        return true;
-    }
-    bool temporary = record->flags & DTKV_NODE_TEMPORARY;
-    bool directory = record->flags & DTKV_NODE_DIRECTORY;
-    bool lock = record->flags & DTKV_NODE_LOCK;
-    return (record->flags & ~all) == 0 && (!lock || (temporary != directory && record->depth > 0));
-}
-
-bool dtkv_record_node_is_sound (const dtkv_node_record_t *record, uint64_t index_max)
-{
-    const bool directory = record->flags & DTKV_NODE_DIRECTORY;
-    return record->sound && s_sound_flags (record) && s_sound_lifetime (record) &&
-           record->value_bytes <= DTKV_VALUE_BYTES_CEILING &&
-           (directory ? record->value_bytes == 0 : record->child_version == 0) &&
-           record->create_index <= record->modify_index && record->modify_index <= index_max;
-}
-
-void dtkv_record_set_metadata (const dtkv_node_record_t *record, dtkv_node_t *node)
-{
-    node->create_index = record->create_index;
-    node->modify_index = record->modify_index;
-    node->version = record->version;
-    node->create_ms = record->create_ms;
-    node->modify_ms = record->modify_ms;
-    node->writer = record->writer;
-    if (record->flags & DTKV_NODE_DIRECTORY) {
-        dtkv_node_directory (node)->child_version = record->child_version;
-        dtkv_node_directory (node)->changed_index = record->modify_index;
-    }
-}
-
-dtkv_node_t *dtkv_record_new_node (const dtkv_node_record_t *record, const uint8_t *name,
-                                   size_t name_bytes, const uint8_t *value)
-{
-    const dtkv_lifetime_t *lifetime = &record->lifetime;
-    dtkv_node_t *node =
-        record->flags & DTKV_NODE_DIRECTORY
-            ? dtkv_node_new_directory_for (name, name_bytes, lifetime)
-            : dtkv_node_new_value_for (name, name_bytes, value, record->value_bytes, lifetime);
-    node->flags |= record->flags & (DTKV_NODE_LOCK | DTKV_NODE_MOUNT | DTKV_NODE_TOPIC);
-    dtkv_record_set_metadata (record, node);
-    return node;
 }

@@ -8,10 +8,9 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/modules/dtkv_module_table.h"
 #include "raft/session/dtkv_agreed.h"
-#include "dtkv/core/tree/dtkv_node.h"
 #include "raft/session/dtkv_session.h"
+#include "raft/session/node_fields.h"
 
 enum {
     DTKV_RECORD_NODE = 1,
@@ -38,6 +37,20 @@ enum {
     DTKV_END_BYTES = 16,
     DTKV_REPLY_BODY_CEILING = 256 * 1024 * 1024,
 };
+
+// The versions of a snapshot that modules ask for. A new kind of record needs a new one.
+enum {
+    DTKV_SNAPSHOT_ONE_TREE = 8,   // The same layout as 6, for a state that 0.3.0 cannot hold.
+    DTKV_SNAPSHOT_MANY_RATES = 9, // The same, with more rates of keys than 0.4.0 can hold.
+    DTKV_SNAPSHOT_LEVEL_13 =
+        10, // With its own sessions-max or erasures, or just restored. The header is longer.
+    DTKV_SNAPSHOT_UNKNOWN, // Add new ones before this.
+    DTKV_SNAPSHOT_NEWEST = DTKV_SNAPSHOT_UNKNOWN - 1,
+};
+
+// The number of revivals shares a word with the pages of an arrival. The tools of 0.3.0 refuse a
+// further element, but accept any count of pages. Its nodes never open a group that was revived.
+enum { DTKV_REVIVALS_SHIFT = 48 };
 
 // What the stream begins with.
 typedef struct {
@@ -69,24 +82,6 @@ static inline bool dtkv_header_is_one_tree (const dtkv_header_t *self)
     return self->required >= DTKV_SNAPSHOT_ONE_TREE;
 }
 
-// The fixed part of a node's record.
-typedef struct {
-    bool sound; // the bytes that hold nothing are 0
-    bool is_wall_marked; // They hold the mark of dtkv_record_mark_wall instead.
-    uint8_t flags;
-    uint16_t depth; // 0: the root
-    uint16_t name_bytes;
-    uint32_t value_bytes;
-    uint64_t create_index;
-    uint64_t modify_index;
-    uint64_t version;
-    uint64_t child_version;
-    uint64_t create_ms;
-    uint64_t modify_ms;
-    uint64_t writer;
-    dtkv_lifetime_t lifetime;
-} dtkv_node_record_t;
-
 // The fixed part of a session's record.
 typedef struct {
     bool sound;       // the bytes that hold nothing are 0
@@ -101,11 +96,9 @@ typedef struct {
 } dtkv_session_record_t;
 
 void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out);
-void dtkv_record_write_node (const dtkv_node_t *node, uint32_t depth, const uint8_t *name,
-                             size_t name_bytes, dt_buffer_t *out);
-// The same with the value of another node.
-void dtkv_record_write_copy (const dtkv_node_t *node, const dtkv_node_t *original, uint32_t depth,
-                             const uint8_t *name, size_t name_bytes, dt_buffer_t *out);
+// Append a node's record. Its name and value have the lengths that the fields say.
+void dtkv_record_write_fields (const dtkv_node_record_t *record, const uint8_t *name,
+                               const uint8_t *value, dt_buffer_t *out);
 // In a page of a move, mark the record of a timer for a time of day. Older releases then refuse the
 // page, instead of taking the deadline for one in cluster time.
 void dtkv_record_mark_wall (uint8_t *record);
@@ -127,16 +120,5 @@ bool dtkv_record_read_identity (const uint8_t *data, dtkv_identity_t *identity);
 void dtkv_record_read_reply (const uint8_t *data, dtkv_kept_reply_t *reply);
 // DT_ERR_CORRUPT: the bytes that hold nothing are not 0.
 int dtkv_record_read_end (const uint8_t *data, uint64_t *digest);
-
-// Whether the fields of a node's record agree with each other, and none of its indexes is above
-// `index_max`. Its depth, name and version are not judged.
-bool dtkv_record_node_is_sound (const dtkv_node_record_t *record, uint64_t index_max);
-
-// Make the node that a sound record describes, in no tree.
-dtkv_node_t *dtkv_record_new_node (const dtkv_node_record_t *record, const uint8_t *name,
-                                   size_t name_bytes, const uint8_t *value);
-
-// Give a node a record's indexes, versions, times and writer.
-void dtkv_record_set_metadata (const dtkv_node_record_t *record, dtkv_node_t *node);
 
 #endif // DTKV_RECORD_H

@@ -10,7 +10,6 @@
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_result.h"
-#include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -21,15 +20,9 @@ static const uint8_t *s_bytes (const char *text)
     return (const uint8_t *) text;
 }
 
-static dtkv_node_t *s_top (const dtkv_tree_t *tree)
+static msgpack_slice_t s_text (const char *text)
 {
-    return dtkv_tree_find (tree, s_bytes (DTKV_ACCESS_PATH), strlen (DTKV_ACCESS_PATH));
-}
-
-static bool s_is_origin (const dt_buffer_t *path)
-{
-    return path->bytes == strlen (DTKV_ACCESS_PATH_COPY) &&
-           memcmp (path->data, DTKV_ACCESS_PATH_COPY, path->bytes) == 0;
+    return (msgpack_slice_t){s_bytes (text), strlen (text)};
 }
 
 static dtkv_numbers_t s_bucket (uint64_t bucket)
@@ -313,75 +306,60 @@ bool dtkv_rules_apply (const dtkv_rules_t *self, dtkv_access_t *access)
 
 // --- taking over ---------------------------------------------------------------------------------
 
-static void s_remove (dtkv_context_t *context, const uint8_t *data, size_t bytes)
+static void s_remove (const dtkv_rules_target_t *target, msgpack_slice_t bytes)
 {
     dtkv_path_t path;
-    dtkv_node_t *node = dtkv_tree_find (context->tree, data, bytes);
-    if (node && dtkv_path_parse (&path, data, bytes, context->limits) == 0) {
-        dtkv_tree_remove (context->tree, &context->change, node, &path);
+    if (dtkv_path_parse (&path, bytes.data, bytes.bytes, target->limits) == 0) {
+        target->remove (target->context, &path);
     }
 }
 
 // Remove the rules that are not in the copy. Both are in the order of paths.
-static void s_remove_others (dtkv_context_t *context, const dtkv_rules_t *copy)
+static void s_remove_others (const dtkv_rules_target_t *target, const dtkv_rules_t *copy)
 {
     msgpack_cursor_t cursor = copy->rules;
     uint32_t left = copy->count;
     s_rule_t rule = left ? s_next (&cursor) : (s_rule_t){0};
-    dt_buffer_t gone = {0}; // paths, each behind its length
-    dtkv_walk_t walk;
-    dtkv_walk_init (&walk, dtkv_node_directory (s_top (context->tree)), DTKV_ACCESS_PATH,
-                    strlen (DTKV_ACCESS_PATH));
-    for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
+    dt_buffer_t listed = {0};
+    target->list (target->context, &listed);
+    msgpack_cursor_t paths = dtkv_cursor_of (listed.data, listed.bytes);
+    while (msgpack_cursor_left (&paths) > 0) {
+        const msgpack_slice_t path = msgpack_cursor_bytes (&paths);
         int order = -1;
-        while (left && (order = dtkv_path_compare (rule.path.data, rule.path.bytes, walk.path.data,
-                                                   walk.path.bytes)) < 0) {
+        while (left && (order = dtkv_path_compare (rule.path.data, rule.path.bytes, path.data,
+                                                   path.bytes)) < 0) {
             rule = --left ? s_next (&cursor) : rule;
         }
-        if (!dtkv_node_is_directory (node) && !s_is_origin (&walk.path) &&
+        if (dtkv_slice_compare (path, s_text (DTKV_ACCESS_PATH_COPY)) != 0 &&
             (left == 0 || order != 0)) {
-            msgpack_write_bin (&gone, walk.path.data, (uint32_t) walk.path.bytes);
+            s_remove (target, path);
         }
     }
-    dtkv_walk_deinit (&walk);
-    msgpack_cursor_init (&cursor, gone.data, gone.bytes);
-    while (msgpack_cursor_left (&cursor) > 0) {
-        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
-        s_remove (context, path.data, path.bytes);
-    }
-    dt_buffer_deinit (&gone);
+    dt_buffer_deinit (&listed);
 }
 
-static void s_put (dtkv_context_t *context, const uint8_t *data, size_t bytes,
-                   const dt_buffer_t *value)
+static void s_put (const dtkv_rules_target_t *target, msgpack_slice_t bytes, dt_buffer_t *value)
 {
-    dtkv_request_t request = {
-        .value = {value->data, value->bytes},
-        .flags = PROTOCOL_FLAG_PARENTS,
-    };
-    const dtkv_node_t *node = dtkv_tree_find (context->tree, data, bytes);
-    bool same = node && dtkv_bytes_compare (dtkv_node_value (node), node->value_bytes, value->data,
-                                            value->bytes) == 0;
-    if (!same && dtkv_path_parse (&request.path, data, bytes, context->limits) == 0) {
-        size_t before = context->body->bytes;
-        dtkv_put (context, &request);
-        context->body->bytes = before;
+    dtkv_path_t path;
+    (void) dt_buffer_reserve (value, 0); // An empty value has data too.
+    if (dtkv_path_parse (&path, bytes.data, bytes.bytes, target->limits) == 0) {
+        target->put (target->context, &path, dtkv_slice_of (value));
     }
 }
 
-static void s_put_rule (dtkv_context_t *context, const s_rule_t *rule)
+static void s_put_rule (const dtkv_rules_target_t *target, const s_rule_t *rule)
 {
     dt_buffer_t value = {0};
     if (rule->number) {
         dt_buffer_printf (&value, "number %llu\n", (unsigned long long) rule->number);
     }
     dt_buffer_append (&value, rule->value.data, rule->value.bytes);
-    s_put (context, rule->path.data, rule->path.bytes, &value);
+    s_put (target, rule->path, &value);
     dt_buffer_deinit (&value);
 }
 
 // A partial copy keeps the index of the last complete one, so that nothing older can complete it.
-static void s_put_origin (dtkv_context_t *context, const dtkv_access_t *access,
+static void s_put_origin (const dtkv_rules_target_t *target, const dtkv_access_t *access,
                           const dtkv_rules_t *copy)
 {
     const uint64_t had = access->source == copy->group ? access->source_index : 0;
@@ -389,7 +367,7 @@ static void s_put_origin (dtkv_context_t *context, const dtkv_access_t *access,
     dt_buffer_printf (&from, "%u %llu%s", copy->group,
                       (unsigned long long) (copy->is_last ? copy->index : had),
                       copy->is_last ? "" : " partial");
-    s_put (context, s_bytes (DTKV_ACCESS_PATH_COPY), strlen (DTKV_ACCESS_PATH_COPY), &from);
+    s_put (target, s_text (DTKV_ACCESS_PATH_COPY), &from);
     dt_buffer_deinit (&from);
 }
 
@@ -399,36 +377,34 @@ static bool s_is_news (const dtkv_rules_t *copy, const dtkv_access_t *access)
            (access->source_index == copy->index && access->is_partial);
 }
 
-int dtkv_rules_take (dtkv_context_t *context, const dtkv_access_t *access, const void *rules,
+int dtkv_rules_take (const dtkv_rules_target_t *target, const dtkv_access_t *access, const void *rules,
                      size_t bytes)
 {
     dtkv_rules_t copy;
     bool own = access->in_force && access->source == 0;
-    if (own || !s_read (&copy, context->limits, rules, bytes) || copy.buckets.bytes > 0 ||
+    if (own || !s_read (&copy, target->limits, rules, bytes) || copy.buckets.bytes > 0 ||
         !s_is_news (&copy, access)) {
         return DTKV_CLIENT_REQ_ERROR;
     }
-    const dtkv_node_t *top = s_top (context->tree);
-    if (top && (!copy.in_force || !access->in_force)) {
-        s_remove (context, s_bytes (DTKV_ACCESS_PATH), strlen (DTKV_ACCESS_PATH));
-        top = NULL;
+    if (!copy.in_force || !access->in_force) {
+        s_remove (target, s_text (DTKV_ACCESS_PATH));
     }
     if (!copy.in_force) {
         return DTKV_SUCCESS;
     }
-    if (top && copy.is_whole) {
-        s_remove_others (context, &copy);
+    if (access->in_force && copy.is_whole) {
+        s_remove_others (target, &copy);
     }
     msgpack_cursor_t cursor = copy.rules;
     for (uint32_t i = 0; i < copy.count; i++) {
         s_rule_t rule = s_next (&cursor);
         if (rule.is_removed) {
-            s_remove (context, rule.path.data, rule.path.bytes);
+            s_remove (target, rule.path);
         } else {
-            s_put_rule (context, &rule);
+            s_put_rule (target, &rule);
         }
-        raft_pacer_charge (context->tree->pacer, dtkv_cost_of_item (rule.value.bytes));
+        raft_pacer_charge (target->pacer, dtkv_cost_of_item (rule.value.bytes));
     }
-    s_put_origin (context, access, &copy);
+    s_put_origin (target, access, &copy);
     return DTKV_SUCCESS;
 }

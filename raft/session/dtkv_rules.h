@@ -20,7 +20,6 @@
 #define DTKV_RULES_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/ops/dtkv_ops.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_internal.h"
 
@@ -70,10 +69,32 @@ bool dtkv_rules_read (dtkv_rules_t *self, const void *data, size_t bytes);
 // Change an index that belongs to no tree. Returns whether it now has exactly the sender's rules.
 bool dtkv_rules_apply (const dtkv_rules_t *self, dtkv_access_t *access);
 
+// Where a group keeps its copy, as keys below `@access`.
+typedef struct {
+    // It creates missing directories, and leaves a key alone that has the value already.
+    void (*put) (void *context, const dtkv_path_t *path, msgpack_slice_t value);
+    // The path may be missing, or a directory.
+    void (*remove) (void *context, const dtkv_path_t *path);
+    // Append the paths of the keys, as bin and in their order.
+    void (*list) (void *context, dt_buffer_t *paths);
+    void *context;
+    const dtkv_limits_t *limits;
+    struct raft_pacer *pacer; // May be NULL.
+} dtkv_rules_target_t;
+
 // Take over rules as they were written. Nothing changes, and the code is DTKV_CLIENT_REQ_ERROR, if
 // the tree has rules of its own, or newer ones, or these cannot be read. After changes that are not
 // the last, the copy is partial.
-int dtkv_rules_take (dtkv_context_t *context, const dtkv_access_t *access, const void *rules,
-                     size_t bytes);
+int dtkv_rules_take (const dtkv_rules_target_t *target, const dtkv_access_t *access,
+                     const void *rules, size_t bytes);
+
+// The rules in a group's state, as the node sees them. The pointers last as long as that state.
+typedef struct {
+    const dtkv_access_t *own;    // Writes are judged by these.
+    const dtkv_access_t **newer; // Where the node puts its own, to judge reads. NULL there: by `own`.
+    const dtkv_limits_t *limits; // With which `own` was read.
+    uint64_t log_index;          // Of the last entry.
+    uint64_t offset; // What editions add to positions in the log, so that a revival's are the latest.
+} dtkv_rules_state_t;
 
 #endif // DTKV_RULES_H

@@ -25,6 +25,10 @@
 // Client-chosen ids begin here: no log has so many entries.
 #define DTKV_SESSION_CLIENT_CHOSEN (1ull << 63)
 
+// Nodes and sessions removed by one entry, about: part of the state machine. Whole owners and
+// subtrees make it more.
+enum { DTKV_EXPIRE_MAX = 512 };
+
 // The kept code of a write whose result only another group knows (dtkv_cross.h).
 enum { DTKV_OUTCOME_UNKNOWN = 77 };
 
@@ -105,6 +109,12 @@ typedef struct dtkv_sessions {
 
 void dtkv_sessions_init (dtkv_sessions_t *self, const dtkv_limits_t *limits);
 void dtkv_sessions_deinit (dtkv_sessions_t *self);
+
+// Does the state say who may do what, or whose sessions are? Older programs would not heed it.
+static inline bool dtkv_sessions_are_guarded (const dtkv_sessions_t *self, const dtkv_access_t *access)
+{
+    return access->in_force || dtkv_session_owners_count (&self->owners, 0) < self->count;
+}
 
 // The session that expires first, or has; NULL if there is none.
 dtkv_session_t *dtkv_sessions_first (const dtkv_sessions_t *self);

@@ -52,7 +52,7 @@ static void s_restore (dt_machine_t *machine, size_t piece, const uint8_t *data,
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
 {
-    dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
+    session_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
     dt_machine_t *machine = session_machine_new (tally_new (NULL), "tally", &options);
     if (bytes > 0 && data[0] == 0) {
         s_requests (machine, data + 1, bytes - 1);

@@ -121,7 +121,7 @@ END_TEST
 static dt_machine_t *s_new_with_sessions (void *argument)
 {
     (void) argument;
-    dtkv_store_options_t options = s_store ();
+    const session_options_t options = {.limits = kv_program_limits ()};
     return session_machine_new (tally_new (NULL), "tally", &options);
 }
 

@@ -31,7 +31,7 @@ static uint64_t s_index;
 
 static void s_set_up (void)
 {
-    const dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT, .group_id = GROUP};
+    const session_options_t options = {.limits = DTKV_LIMITS_DEFAULT, .group_id = GROUP};
     kv_fixture_init (&s_source, &DTKV_LIMITS_DEFAULT);
     s_source.context.principal = DTKV_ACCESS_LOCAL;
     s_source.context.proven = 1;
@@ -70,7 +70,7 @@ static void s_grant (const char *grant)
     snprintf (value, sizeof value, KEY_ALICE "%s", grant);
     int code = kv_put (&s_source, "@access.who.alice", value, PROTOCOL_FLAG_PARENTS);
     ck_assert (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE);
-    rules_board_note (s_board, 1, s_source.store);
+    rules_board_note (s_board, 1, dtkv_store_rules (s_source.store));
     ck_assert (rules_board_guard (s_board).lacks (s_board, GROUP, false));
     rules_board_guard (s_board).tell (s_board, NET_TELL_VERSION, &copy);
     ck_assert_int_eq (s_apply (DTKV_RULES_COPY, &copy, DTKV_ACCESS_NOBODY), DTKV_SUCCESS);

@@ -33,7 +33,7 @@ static void s_rule (const char *path, const char *value)
     int code = value ? kv_put (&s_source, path, value, PROTOCOL_FLAG_PARENTS)
                      : kv_remove (&s_source, path, PROTOCOL_FLAG_RECURSIVE);
     ck_assert (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE);
-    rules_board_note (s_board, 1, s_source.store);
+    rules_board_note (s_board, 1, dtkv_store_rules (s_source.store));
 }
 
 static void s_begin (void)
@@ -61,7 +61,7 @@ static bool s_apply (net_log_t *log, uint16_t operation, dt_buffer_t *payload)
     dt_buffer_clear (&s_other.body);
     dt_buffer_append (&s_other.body, payload->data, payload->bytes);
     ck_assert_int_eq (kv_apply (&s_other, operation), DTKV_SUCCESS);
-    rules_board_note (s_board, 5, s_other.store);
+    rules_board_note (s_board, 5, dtkv_store_rules (s_other.store));
     return true;
 }
 
@@ -90,7 +90,7 @@ START_TEST (without_rules_everybody_may_and_nobody_lacks_any)
     ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_ADMIN), 0);
     ck_assert (!s_bring (false));
     ck_assert_uint_eq (rules_board_guard (s_board).number (s_board, ALICE), ALICE);
-    rules_board_note (s_board, 1, s_source.store);
+    rules_board_note (s_board, 1, dtkv_store_rules (s_source.store));
     ck_assert_uint_eq (s_news, 0);
 }
 END_TEST
@@ -304,13 +304,13 @@ START_TEST (a_copy_guards_the_node_until_the_local_administrator_removes_it)
     ck_assert (s_bring (true));
     const net_guard_t guard = s_restart (&s_founder, false);
     rules_reader_t reader = {.board = s_board, .group_id = 5};
-    rules_reader_note (&reader, s_other.store, NULL);
+    rules_reader_note (&reader, dtkv_store_rules (s_other.store), NULL);
     guard.caught_up (s_board, 1, 1000); // A new group 1 says nothing about the old one's rules.
     ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), DT_ERR_DENIED);
     ck_assert_int_eq (s_judge (ALICE, PROTOCOL_RIGHT_OPERATE), 0);
     ck_assert_uint_eq (rules_board_guard (s_board).number (s_board, ALICE), number);
     ck_assert_int_eq (kv_remove (&s_other, "@access", PROTOCOL_FLAG_RECURSIVE), DTKV_SUCCESS);
-    rules_reader_note (&reader, s_other.store,
+    rules_reader_note (&reader, dtkv_store_rules (s_other.store),
                        &(dt_entry_t){.operation = PROTOCOL_REMOVE, .index = s_other.context.index});
     ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), 0);
     ck_assert (!s_bring (false));

@@ -25,7 +25,7 @@ static void s_put (const char *path, const char *text)
     const int code = text ? kv_put (&s_source, path, text, PROTOCOL_FLAG_PARENTS)
                           : kv_remove (&s_source, path, PROTOCOL_FLAG_RECURSIVE);
     ck_assert (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE);
-    rules_board_note (s_board, 1, s_source.store);
+    rules_board_note (s_board, 1, dtkv_store_rules (s_source.store));
 }
 
 // `grants` NULL removes the principal.
@@ -108,7 +108,7 @@ static size_t s_apply (void)
         dt_buffer_clear (&s_copy.body);
         dt_buffer_append (&s_copy.body, s_entries[i].data, s_entries[i].bytes);
         ck_assert_int_eq (kv_apply (&s_copy, DTKV_RULES_COPY), DTKV_SUCCESS);
-        rules_board_note (s_board, COPY, s_copy.store);
+        rules_board_note (s_board, COPY, dtkv_store_rules (s_copy.store));
         bytes += s_entries[i].bytes;
     }
     s_entries_count = 0;
@@ -136,7 +136,7 @@ START_TEST (a_copy_in_pages_allows_nothing_until_its_last_page)
     dtkv_store_t *restored = NULL;
     kv_snapshot (s_copy.store, 1000, &bytes);
     ck_assert_int_eq (kv_restore (&bytes, 1000, &DTKV_LIMITS_DEFAULT, &restored), 0);
-    rules_board_note (s_other, COPY, restored);
+    rules_board_note (s_other, COPY, dtkv_store_rules (restored));
     dtkv_store_destroy (&restored);
     for (unsigned i = 0; i < PRINCIPALS; i++) {
         ck_assert_int_ne (rules_board_judge (s_other, FIRST_KEY + i, 0, &bytes), 0);
@@ -276,7 +276,7 @@ START_TEST (a_copy_below_their_level_gives_its_node_the_narrow_permissions)
 {
     s_set (7, "publish t");
     s_bring_all ();
-    rules_board_note (s_other, COPY, s_copy.store);
+    rules_board_note (s_other, COPY, dtkv_store_rules (s_copy.store));
     dt_buffer_t why = {0};
     ck_assert_int_eq (rules_board_judge (s_other, FIRST_KEY + 7, 0, &why), 0);
     dt_buffer_deinit (&why);

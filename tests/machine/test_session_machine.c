@@ -22,7 +22,7 @@ static uint64_t s_now_ms;
 
 static dt_machine_t *s_new (const char *name)
 {
-    dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
+    session_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
     return session_machine_new (tally_new (NULL), name, &options);
 }
 
@@ -356,7 +356,7 @@ START_TEST (reply_over_the_limit_is_left_out_and_said_so)
 {
     static const dt_machine_ops_t ops = {.apply = s_apply_at_length, .destroy = s_destroy_nothing};
     static dt_machine_t talker = {.ops = &ops};
-    dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
+    session_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
     uint64_t value;
     s_machine->ops->destroy (s_machine);
     s_machine = session_machine_new (&talker, "talker", &options);
@@ -388,7 +388,7 @@ START_TEST (machine_can_stop_at_a_clock_entry)
     static const dt_machine_ops_t ops = {
         .apply = s_apply_stop, .due_ms = s_due_at_once, .destroy = s_destroy_nothing};
     static dt_machine_t stopper = {.ops = &ops};
-    dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
+    session_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
     s_machine->ops->destroy (s_machine);
     s_machine = session_machine_new (&stopper, "stopper", &options);
     ck_assert_int_eq (s_apply ((dt_entry_t){.type = DT_ENTRY_CLOCK}), DT_MACHINE_STOP);

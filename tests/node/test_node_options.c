@@ -130,8 +130,7 @@ START_TEST (machines_count_the_memory_of_a_state_that_came_whole)
 {
     dt_env_t env;
     raft_memory_t memory = {0};
-    dtkv_history_share_t history = {.bytes_max = 1 << 20};
-    const node_machine_shares_t shares = {.history = &history, .memory = &memory};
+    const node_machine_shares_t shares = {.memory = &memory};
     dt_env_posix_init (&env, 2, DT_LOG_ERROR);
     s_load ("sessions-max", "1000");
     dt_machine_t *one = node_machine_new (&s_config, 1, NULL, &env, NULL); // which does not count

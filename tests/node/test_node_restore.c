@@ -602,7 +602,7 @@ static void s_save_rules (void)
                               .payload = (const uint8_t *) mkdir_access,
                               .payload_bytes = sizeof mkdir_access - 1};
     ck_assert_int_eq (machine->ops->apply (machine, &entry, &content), 0);
-    rules_edition_t *rules = rules_edition_of_store (2, dtkv_machine_store (machine));
+    rules_edition_t *rules = rules_edition_of_state (2, dtkv_store_rules (dtkv_machine_store (machine)));
     dt_buffer_t written = {0};
     rules_edition_write (rules, &written);
     rules_edition_write_record (rules, &written, &record);
@@ -624,7 +624,7 @@ START_TEST (a_group_that_was_idle_since_the_rules_were_made_comes_back_with_them
     s_export_old_node ();
     ck_assert_int_eq (s_restore_old_node (false), 0);
     dt_machine_t *machine = s_restored_machine (&(raft_config_t){0});
-    const rules_version_t rules = rules_version_of_store (GROUP, dtkv_machine_store (machine));
+    const rules_version_t rules = rules_version_of_state (GROUP, dtkv_store_rules (dtkv_machine_store (machine)));
     ck_assert (rules.in_force && rules.group == 2 && rules.index == 7);
     machine->ops->destroy (machine);
 }

@@ -34,6 +34,7 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
         for folder in (
             "storage",
             "raft/core",
+            "raft/session",
             "dtkv/core",
             "dtkv/cluster/catalog",
             "dtkv/service",

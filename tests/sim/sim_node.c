@@ -139,7 +139,7 @@ static dt_machine_t *s_new_database (sim_node_t *self, uint32_t group_id)
     dt_machine_disk_t hooks = {.size = sizeof hooks};
     dt_machine_t *machine =
         session_machine_new (dt_machine_create (sim_database_new, &home, group_id, &hooks), "database",
-                             &(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .group_id = group_id});
+                             &(session_options_t){.limits = DTKV_LIMITS_DEFAULT, .group_id = group_id});
     char parent[DATA_DIR_PATH_BYTES];
     data_dir_group_path (parent, group_id);
     const storage_identity_t identity = {options->cluster_id, group_id, options->node_id};

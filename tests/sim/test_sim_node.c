@@ -182,7 +182,7 @@ static dt_machine_t *s_queue_instead (void *argument, dt_machine_t *tree)
     (void) argument;
     tree->ops->destroy (tree);
     return session_machine_new (queue_machine_new (NULL), "queue",
-                                &(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
+                                &(session_options_t){.limits = DTKV_LIMITS_DEFAULT});
 }
 
 // Ask the queue; returns what its answer holds.

@@ -205,7 +205,7 @@ static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *bo
     if (s_of (self)->warnings.env) {
         machine_warnings_see (&s_of (self)->warnings, s_of (self)->store, entry);
     }
-    rules_reader_note (&s_of (self)->rules, s_of (self)->store, entry);
+    rules_reader_note (&s_of (self)->rules, dtkv_store_rules (s_of (self)->store), entry);
     s_count_memory (s_of (self), dtkv_store_memory (s_of (self)->store), MEMORY_STEP);
     machine_removals_follow (&s_of (self)->removals, dtkv_store_tree (s_of (self)->store));
     machine_past_follow (&s_of (self)->past, dtkv_store_tree (s_of (self)->store), entry);
@@ -357,7 +357,7 @@ static int s_restore_finish (dt_machine_t *self)
         dtkv_store_tell_stale (store, machine->reads_stale);
         dtkv_store_tell_history_inherited (store, machine->is_history_inherited);
         s_follow_limits (machine);
-        rules_reader_note (&machine->rules, store, NULL);
+        rules_reader_note (&machine->rules, dtkv_store_rules (store), NULL);
         s_count_memory (machine, dtkv_store_memory (store), 1);
         machine_removals_follow (&machine->removals, dtkv_store_tree (store));
     }
@@ -653,7 +653,7 @@ bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who)
         return false;
     }
     s_of (self)->who = who;
-    rules_reader_renew (&s_of (self)->rules, s_of (self)->store);
+    rules_reader_renew (&s_of (self)->rules, dtkv_store_rules (s_of (self)->store));
     return true;
 }
 
@@ -747,7 +747,7 @@ uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32
     if (!dtkv_machine_is (self)) {
         return 0;
     }
-    rules_reader_renew (&s_of (self)->rules, s_of (self)->store);
+    rules_reader_renew (&s_of (self)->rules, dtkv_store_rules (s_of (self)->store));
     return dtkv_store_orphans (s_of (self)->store, session_ids, count_max);
 }
 

@@ -27,7 +27,7 @@ static void *s_next_block (raft_feed_t *base, void *query, size_t *bytes)
     s_feed_t *self = (s_feed_t *) base;
     self->is_running = true;
     dtkv_store_let_history_rest (self->store, false);
-    rules_reader_renew (self->rules, self->store);
+    rules_reader_renew (self->rules, dtkv_store_rules (self->store));
     dtkv_watch_block_t *block = dtkv_watch_feed_next (&self->feed, self->store, query);
     *bytes = block ? block->bytes : 0;
     return block;

@@ -6,6 +6,7 @@
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "raft/session/machine/rules_board.h"
 #include "raft/machine/raft_feed.h"
+#include "dtkv/core/dtkv_store.h"
 
 // Create the feed and its watcher. The store, which needs a history, and the rules are borrowed.
 raft_feed_t *watch_feed_new (const dtkv_watches_options_t *options, dtkv_store_t *store,

@@ -35,16 +35,6 @@ enum {
     DTKV_RECORD_ROW, // Of versions. It is the last kind that version 10 has.
 };
 
-// The versions of a snapshot that modules ask for. A new kind of record needs a new one.
-enum {
-    DTKV_SNAPSHOT_ONE_TREE = 8,   // The same layout as 6, for a state that 0.3.0 cannot hold.
-    DTKV_SNAPSHOT_MANY_RATES = 9, // The same, with more rates of keys than 0.4.0 can hold.
-    DTKV_SNAPSHOT_LEVEL_13 =
-        10, // With its own sessions-max or erasures, or just restored. The header is longer.
-    DTKV_SNAPSHOT_UNKNOWN, // Add new ones before this.
-    DTKV_SNAPSHOT_NEWEST = DTKV_SNAPSHOT_UNKNOWN - 1,
-};
-
 #define DTKV_MODULE_ID(name, ...)    DTKV_MODULE_##name,
 #define DTKV_MODULE_STATE(name, ...) struct dtkv_##name *name; // NOLINT(bugprone-macro-parentheses)
 

@@ -486,6 +486,28 @@ void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
     dt_buffer_clear (&self->act);
 }
 
+void dtkv_audit_tell_applied (dtkv_audit_t *self, const session_applied_t *applied)
+{
+    const dtkv_outcome_t *outcome = applied->outcome;
+    const dtkv_principal_t *who = applied->who;
+    dt_entry_t logged = *applied->entry;
+    logged.index = applied->log_index;
+    // What nobody asked for is not what `anyone` did.
+    const bool asked = logged.type == DT_ENTRY_COMMAND && logged.operation != DTKV_RULES_COPY;
+    // Release 0.6.0 takes a line's index for its position in the log, and may return below level 13.
+    const uint64_t offset = applied->has_level_13 ? 0 : applied->index - applied->log_index;
+    const dtkv_applied_t line = {
+        .entry = &logged,
+        .index = applied->index - offset,
+        .code = outcome->code,
+        .first_index =
+            outcome->repeated ? outcome->index - (outcome->index > offset ? offset : 0) : 0,
+        .reply = applied->reply,
+        .name = who && asked ? (msgpack_slice_t){who->name, who->name_bytes} : (msgpack_slice_t){0},
+    };
+    dtkv_audit_tell (self, &line, applied->limits);
+}
+
 static void s_write_place (dt_buffer_t *out, uint32_t group_id, uint64_t index, uint64_t wall_ms)
 {
     char time[DT_CALENDAR_BYTES];

@@ -43,6 +43,7 @@
 #include "dtkv/core/tree/dtkv_range.h"
 #include "raft/machine/dt_machine.h"
 #include "transport/protocol/msgpack_cursor.h"
+#include "raft/session/session_ops.h"
 
 // An entry that was applied.
 typedef struct {
@@ -97,6 +98,9 @@ void dtkv_audit_note_act (dtkv_audit_t *self, const dtkv_act_t *act);
 // An entry was applied: have its line taken, if it has one and is not known.
 void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
                       const dtkv_limits_t *limits);
+
+// The same, from what a group's state says about the entry.
+void dtkv_audit_tell_applied (dtkv_audit_t *self, const session_applied_t *applied);
 
 // Append a line of the other two kinds.
 void dtkv_audit_write_missing (dt_buffer_t *out, uint32_t group_id, uint64_t from, uint64_t to,

@@ -8,7 +8,7 @@ void dtkv_decode_flags (dtkv_request_t *request, dtkv_decoder_t *decoder)
 void dtkv_decode_page (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
-    dtkv_decoder_after (decoder, request);
+    dtkv_decoder_after (decoder, &request->after);
 }
 
 void dtkv_decode_batch (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -33,17 +33,6 @@ void dtkv_decode_batch (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->flags = dtkv_decoder_flags (decoder);
     if (request->item_count > decoder->limits->batch_items_max) {
         dtkv_decoder_refuse (decoder, DTKV_BATCH_TOO_LARGE);
-    }
-}
-
-void dtkv_decoder_after (dtkv_decoder_t *self, dtkv_request_t *request)
-{
-    if (dtkv_decoder_more (self)) {
-        dtkv_path_t after;
-        request->after = msgpack_cursor_bytes (&self->cursor);
-        if (dtkv_path_parse (&after, request->after.data, request->after.bytes, self->limits)) {
-            dtkv_decoder_refuse (self, DTKV_INVALID_CURSOR);
-        }
     }
 }
 

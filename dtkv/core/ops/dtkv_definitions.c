@@ -1,9 +1,11 @@
-// The engine links its own table instead of this file, so define nothing else here.
+// The table of the store's operations, from the rows of protocol_operation.h.
 
-#include "dtkv/core/ops/dtkv_definitions.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 
-#define TABLES(X) PROTOCOL_TREE_TABLE (X) PROTOCOL_SESSION_TABLE (X)
+#define TABLES(X)                        PROTOCOL_TREE_TABLE (X) PROTOCOL_SESSION_TABLE (X)
+#define DECLARE(NAME, number, name, ...) extern const dtkv_definition_t dtkv_definition_of_##name;
+#define ENTRY(NAME, number, name, ...)   [number] = &dtkv_definition_of_##name,
 
-DTKV_DEFINITIONS (TABLES);
+TABLES (DECLARE)
 
-const bool dtkv_has_tree = true;
+const dtkv_definition_t *const dtkv_definitions[PROTOCOL_ROWS] = {TABLES (ENTRY)};

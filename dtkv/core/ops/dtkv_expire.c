@@ -11,9 +11,7 @@
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "raft/session/dtkv_cost.h"
 
-// Nodes and sessions removed by one entry, about: part of the state machine. Whole owners and
-// subtrees make it more.
-enum { EXPIRE_MAX = 512, HIDDEN_DELAY_MS = 1000 };
+enum { HIDDEN_DELAY_MS = 1000 };
 
 static void s_tell_audit (dtkv_audit_t *audit, const dtkv_node_t *node)
 {
@@ -144,7 +142,7 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
     uint64_t work = 0;
     uint64_t until_ms = now_ms + (dt_planted (DT_PLANTED_TTL_EARLY) ? 1000 : 0);
     dt_buffer_t spared = {0};
-    while (work < EXPIRE_MAX && !dtkv_types_is_exhausted (types) &&
+    while (work < DTKV_EXPIRE_MAX && !dtkv_types_is_exhausted (types) &&
            dtkv_expire_due_ms (tree, sessions) <= until_ms) {
         dtkv_node_t *node =
             dtkv_temporaries_first_due (&tree->temporaries, DTKV_EXPIRY_KEYS, until_ms, tree->pacer);
@@ -166,7 +164,7 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
             work += s_remove (tree, sessions, node, change, now_ms, types);
         }
     }
-    tree->expiry_retry_ms = spared.bytes > 0 && work < EXPIRE_MAX ? now_ms + DTKV_HOLDS_RETRY_MS : 0;
+    tree->expiry_retry_ms = spared.bytes > 0 && work < DTKV_EXPIRE_MAX ? now_ms + DTKV_HOLDS_RETRY_MS : 0;
     s_restore_spared (sessions, &spared);
 }
 

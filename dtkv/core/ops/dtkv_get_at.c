@@ -134,7 +134,7 @@ static void s_decode_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
                   request->flags <= DTKV_FLAGS_ALL || request->flags == ONLY_MARKS);
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     request->bytes_max = decoder->limits->list_bytes_max;
-    dtkv_decoder_after (decoder, request);
+    dtkv_decoder_after (decoder, &request->after);
     if (dtkv_decoder_more (decoder)) {
         request->scan.ticket = msgpack_cursor_bytes (&decoder->cursor);
     }

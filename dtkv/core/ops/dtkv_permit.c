@@ -4,7 +4,6 @@
 
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
-#include "base/dt_text.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_forget.h"
@@ -14,11 +13,8 @@
 #include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol_quota.h"
 
-_Static_assert ((int) DTKV_DENIED == -(int) DT_ERR_DENIED, "one number");
-
 enum {
     CHANGES = PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK | PROTOCOL_RIGHT_ADMIN,
-    PATH_SHOWN = 200, // bytes of one in a text
     TOP_BYTES = sizeof DTKV_ACCESS_PATH - 1,
     QUOTA_BYTES = sizeof PROTOCOL_QUOTA_PATH - 1,
 };
@@ -31,88 +27,7 @@ typedef struct {
     uint32_t made;  // principals that come to be
 } s_judge_t;
 
-// --- texts ---------------------------------------------------------------------------------------
-
-// Length of the printable character at `data`, or 0. The check is the lenient one because it decides
-// whether a log entry may create a principal: every version must decide that the same way.
-static size_t s_letter (const uint8_t *data, size_t left)
-{
-    return *data < 0x20 || *data == 0x7f ? 0 : dt_utf8_lenient_length (data, left);
-}
-
-// A path or name, for people: it may hold any bytes.
-static void s_say (dt_buffer_t *why, const uint8_t *data, size_t bytes)
-{
-    size_t shown = bytes < PATH_SHOWN ? bytes : PATH_SHOWN;
-    for (size_t at = 0; at < shown;) {
-        size_t letter = s_letter (data + at, shown - at);
-        dt_buffer_append (why, letter ? (const void *) (data + at) : "?", letter ? letter : 1);
-        at += letter ? letter : 1;
-    }
-    if (shown < bytes) {
-        dt_buffer_printf (why, "...");
-    }
-}
-
-static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *path, size_t bytes)
-{
-    const dtkv_principal_t *who = self->who;
-    const uint32_t narrow = right & PROTOCOL_RIGHTS_NARROW;
-    const bool is_known = narrow && !(narrow & self->limits->unknown_rights);
-    const char *wide = dtkv_access_verb (right);
-    const char *verb = is_known ? dtkv_access_verb (narrow) : wide;
-    dt_buffer_clear (self->why);
-    s_say (self->why, who->name, who->name_bytes);
-    if (!dtkv_access_may_anything (who)) {
-        dt_buffer_printf (self->why, who->number == DTKV_ACCESS_NOBODY
-                                         ? " has no permissions: the client has no key that is "
-                                           "registered to a principal (see dtctl access add)"
-                                         : " has no permissions (see dtctl access grant)");
-        return protocol_why_end (self->why, PROTOCOL_REASON_NO_PERMISSION);
-    }
-    dt_buffer_printf (self->why, " may not %s",
-                      is_known && narrow == PROTOCOL_RIGHT_CREATE ? "manage" : wide);
-    if (right == PROTOCOL_RIGHT_OPERATE) {
-        dt_buffer_printf (self->why, " this cluster; needs %s", verb);
-    } else if (bytes == 0) {
-        dt_buffer_printf (self->why, " everything; needs %s on .", verb);
-    } else {
-        dt_buffer_printf (self->why, " ");
-        s_say (self->why, path, bytes);
-        dt_buffer_printf (self->why, "; needs %s on it or above", verb);
-    }
-    if (is_known) {
-        dt_buffer_printf (self->why, ", or %s", wide);
-    } else if (narrow) {
-        dt_buffer_printf (self->why, ", or only %s at feature level 11", dtkv_access_verb (narrow));
-    }
-    dt_buffer_printf (self->why, " (dtctl access show ");
-    s_say (self->why, who->name, who->name_bytes);
-    dt_buffer_printf (self->why, ")");
-    return protocol_why_end (self->why, right == PROTOCOL_RIGHT_READ
-                                            ? PROTOCOL_REASON_NO_READ_PERMISSION
-                                            : PROTOCOL_REASON_NO_PERMISSION);
-}
-
 // --- rights --------------------------------------------------------------------------------------
-
-int dtkv_permit_path (const dtkv_permit_t *self, uint32_t rights, const uint8_t *path, size_t bytes)
-{
-    if (dtkv_access_may (self->access, self->who, rights, path, bytes)) {
-        return 0;
-    }
-    // Name the least that is missing.
-    uint32_t right = 1;
-    while (!(rights & right) || dtkv_access_may (self->access, self->who, right, path, bytes)) {
-        right <<= 1;
-    }
-    return s_deny (self, right, path, bytes);
-}
-
-int dtkv_permit_anything (const dtkv_permit_t *self)
-{
-    return dtkv_access_may_anything (self->who) ? 0 : s_deny (self, PROTOCOL_RIGHT_LIST, NULL, 0);
-}
 
 // Does somebody have rights on whatever may have to be made for a path? Saves looking for it.
 static bool s_may_make_all (const dtkv_permit_t *self, const dtkv_place_t *place)
@@ -147,7 +62,7 @@ static size_t s_topmost (const dtkv_permit_t *self, const dtkv_path_t *path)
 static bool s_is_name (msgpack_slice_t name)
 {
     for (size_t at = 0; at < name.bytes;) {
-        size_t letter = s_letter (name.data + at, name.bytes - at);
+        size_t letter = dtkv_permit_letter (name.data + at, name.bytes - at);
         if (letter == 0 || name.data[at] == ' ') {
             return false;
         }
@@ -177,7 +92,7 @@ static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool o
         if (owner) {
             dt_buffer_clear (self->why);
             dt_buffer_printf (self->why, "line %u: ", text.line);
-            s_say (self->why, owner->name, owner->name_bytes);
+            dtkv_permit_say (self->why, owner->name, owner->name_bytes);
             dt_buffer_printf (self->why, " already has this client key");
             return protocol_why_end (self->why, DTKV_CLIENT_REQ_ERROR);
         }
@@ -363,7 +278,7 @@ static bool s_judge_narrow (s_judge_t *judge, const dtkv_place_t *place, uint32_
     if (!may && s_may (self, place->rights, path, bytes)) {
         return false;
     }
-    judge->code = may ? 0 : s_deny (self, place->rights | narrow, path->data, bytes);
+    judge->code = may ? 0 : dtkv_permit_deny (self, place->rights | narrow, path->data, bytes);
     return true;
 }
 
@@ -473,42 +388,8 @@ static void s_judge (void *context, const dtkv_place_t *place)
         judge->code = s_judge_rules (judge, place);
     } else if (judge->code && s_changes_below (place, DTKV_ACCESS_PATH, TOP_BYTES)) {
         if (!s_may (self, PROTOCOL_RIGHT_ADMIN, path, path->bytes)) { // Nothing less would help.
-            judge->code = s_deny (self, PROTOCOL_RIGHT_ADMIN, path->data, path->bytes);
+            judge->code = dtkv_permit_deny (self, PROTOCOL_RIGHT_ADMIN, path->data, path->bytes);
         }
-    }
-}
-
-static void s_find_backup (void *is_found, const dtkv_grant_t *grant)
-{
-    static const char path[] = DTKV_PERMIT_BACKUP_PATH;
-    *(bool *) is_found |= (grant->rights & PROTOCOL_RIGHT_READ) &&
-                          grant->path_bytes == sizeof path - 1 &&
-                          memcmp (grant->path, path, sizeof path - 1) == 0;
-}
-
-static bool s_may_back_up (const dtkv_permit_t *self)
-{
-    bool is_found = false;
-    dtkv_access_each_grant (self->access, self->who, s_find_backup, &is_found);
-    return is_found;
-}
-
-bool dtkv_permit_for_backup (const dtkv_permit_t *self, uint32_t operation)
-{
-    switch (operation) {
-    case PROTOCOL_CLUSTER_GET:
-    case PROTOCOL_SUBTREE_STATUS:
-    case PROTOCOL_TRANSACTION_LIST:
-    case PROTOCOL_TRANSACTION_PAUSE:
-    case PROTOCOL_SNAPSHOT_BEGIN:
-    case PROTOCOL_SNAPSHOT_TAKE:
-    case PROTOCOL_SNAPSHOT_READ:
-    case PROTOCOL_TOPIC_FILE_READ:
-    case PROTOCOL_LOG_READ:
-    case PROTOCOL_BACKUP_NOTE:
-        return s_may_back_up (self);
-    default:
-        return false;
     }
 }
 
@@ -517,7 +398,7 @@ static bool s_may_list_mounts (const dtkv_permit_t *self, const dtkv_request_t *
 {
     return request->flags == (PROTOCOL_FLAG_RECURSIVE | PROTOCOL_FLAG_MOUNTS_ONLY) &&
            (dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_OPERATE, NULL, 0) ||
-            s_may_back_up (self));
+            dtkv_permit_may_back_up (self));
 }
 
 // `create` lists what it manages. Topics are listed group by group, so that includes mount points.

@@ -14,6 +14,7 @@
 #include "dtkv/core/tree/dtkv_range.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol_stamp.h"
+#include "raft/session/session_ops.h"
 
 // The puts, mkdir_temp, update_ttl and increment.
 typedef struct {
@@ -48,13 +49,6 @@ typedef struct {
     uint64_t wait_ms, permits, token;
     uint64_t lease_ms; // 0: as long as the session, or as before.
 } dtkv_lock_request_t;
-
-typedef struct {
-    uint64_t id, ttl_ms;
-    uint64_t opened_after; // The index behind which a page of sessions begins.
-    uint64_t first_principal; // The number with which a page of group_usage begins.
-    bool is_shared;
-} dtkv_session_request_t;
 
 // Mount points and moves of subtrees.
 typedef struct {

@@ -62,16 +62,8 @@ raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t by
     if (operation == DTKV_CROSS && dtkv_cross_step_read (&cross, (msgpack_slice_t){body, bytes})) {
         return (raft_room_t) cross.needs;
     }
-    switch (row ? row->space : PROTOCOL_SPACE_ANY) {
-    case PROTOCOL_SPACE_NONE:
-        return RAFT_ROOM_REMOVALS;
-    case PROTOCOL_SPACE_SMALL:
-        return RAFT_ROOM_SMALL;
-    case PROTOCOL_SPACE_CONTENT:
-        return s_by_content (operation, body, bytes);
-    default:
-        return RAFT_ROOM_ANY;
-    }
+    return row && row->space == PROTOCOL_SPACE_CONTENT ? s_by_content (operation, body, bytes)
+                                                       : session_ops_room (operation, body, bytes);
 }
 
 bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes)

@@ -32,75 +32,27 @@ static int s_check_switch (const dtkv_view_t *view, uint64_t session_id)
                : 0;
 }
 
-// [ session-id, ttl-ms, left-ms, owned ], with space for `more` elements.
-static void s_write_session (const dtkv_view_t *view, const dtkv_session_t *session, uint32_t more,
-                             dt_buffer_t *reply)
+static uint64_t s_count_keys (const void *tree, const dtkv_session_t *session)
 {
-    uint64_t end_ms = dtkv_session_end_ms (session, view->now_ms);
-    msgpack_write_array (reply, 4 + more);
-    msgpack_write_uint (reply, session->id);
-    msgpack_write_uint (reply, session->ttl_ms);
-    msgpack_write_uint (reply, end_ms > view->now_ms ? end_ms - view->now_ms : 0);
-    msgpack_write_uint (reply, dtkv_temporaries_owned (&view->tree->temporaries, session->id) -
-                                   s_count_hidden (view->tree, session->id));
+    const dtkv_temporaries_t *temporaries = &((const dtkv_tree_t *) tree)->temporaries;
+    return dtkv_temporaries_owned (temporaries, session->id) - s_count_hidden (tree, session->id);
 }
 
-// A session that keeps replies or belongs to a principal has two more elements: the size of the
-// replies, and the name of the principal or nil. One with a label has those and the label.
-static void s_write_listed (const dtkv_view_t *view, const dtkv_session_t *session,
-                            dt_buffer_t *reply)
+static session_view_t s_view (const dtkv_view_t *view)
 {
-    const bool has_more =
-        session->bytes > 0 || session->principal > DTKV_ACCESS_LOCAL || session->label;
-    s_write_session (view, session, session->label ? 3 : has_more ? 2 : 0, reply);
-    if (!has_more) {
-        return;
-    }
-    msgpack_write_uint (reply, session->bytes);
-    const dtkv_principal_t *principal =
-        session->principal > DTKV_ACCESS_LOCAL
-            ? dtkv_access_numbered (view->own_access, session->principal)
-            : NULL;
-    if (principal) {
-        msgpack_write_bin (reply, principal->name, principal->name_bytes);
-    } else {
-        msgpack_write_nil (reply);
-    }
-    if (session->label) {
-        msgpack_write_bin (reply, session->label, (uint32_t) strlen (session->label));
-    }
+    return (session_view_t){view->sessions, view->own_access, view->now_ms, s_count_keys, view->tree};
 }
 
-// [ after ?, items-max ? ]
 static void s_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    request->session.opened_after = dtkv_decoder_optional (decoder, UINT64_MAX);
-    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
+    session_ops_decode (PROTOCOL_SESSION_LIST, &request->session, decoder);
 }
 
 static int dtkv_session_list (const dtkv_view_t *view, const dtkv_request_t *request,
                               dt_buffer_t *reply)
 {
-    const dtkv_session_t *first =
-        dtkv_sessions_behind (view->sessions, request->session.opened_after);
-    const dtkv_session_t *session = first;
-    uint32_t count = 0;
-    uint64_t last = 0;
-    for (; session && count < request->items_max; count++) {
-        last = session->opened;
-        session = dtkv_sessions_next (session);
-    }
-    msgpack_write_array (reply, 2);
-    msgpack_write_array (reply, count);
-    for (const dtkv_session_t *at = first; count > 0; count--) {
-        s_write_listed (view, at, reply);
-        at = dtkv_sessions_next (at);
-    }
-    if (session) {
-        msgpack_write_uint (reply, last);
-    } else {
-        msgpack_write_nil (reply);
-    }
+    const session_view_t sessions = s_view (view);
+    session_ops_list (&sessions, &request->session, reply);
     return DTKV_SUCCESS;
 }
 
@@ -163,13 +115,9 @@ static void s_add (s_page_t *self, const dtkv_node_t *node, msgpack_slice_t afte
     }
 }
 
-// [ session-id, after ?, items-max ? ]
 static void s_decode_nodes (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    request->session.id = msgpack_cursor_uint (&decoder->cursor);
-    dtkv_decoder_after (decoder, request);
-    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
-    request->bytes_max = decoder->limits->list_bytes_max;
+    session_ops_decode (PROTOCOL_SESSION_NODES, &request->session, decoder);
 }
 
 // Append [ path ... ] and next.
@@ -177,14 +125,14 @@ static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *reques
                            const dtkv_permit_t *permit, dt_buffer_t *reply)
 {
     s_page_t page = {.permit = permit,
-                     .items_max = (uint32_t) request->items_max,
-                     .bytes_max = request->bytes_max};
+                     .items_max = (uint32_t) request->session.items_max,
+                     .bytes_max = view->limits->list_bytes_max};
     page.paths = dt_zalloc (2 * (size_t) page.items_max, sizeof *page.paths);
     const dtkv_temporary_t *owned =
         dtkv_temporaries_of (&view->tree->temporaries, request->session.id);
     for (; owned; owned = dtkv_temporaries_next (&view->tree->temporaries, owned)) {
         if (!dtkv_hidden_has (&view->tree->hidden, owned->node)) {
-            s_add (&page, owned->node, request->after);
+            s_add (&page, owned->node, request->session.after);
         }
         raft_pacer_charge (view->tree->pacer, dtkv_cost_of_item (page.path.bytes));
     }
@@ -227,18 +175,18 @@ static int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *requ
                              dt_buffer_t *reply)
 {
     const dtkv_permit_t *permit = view->permit;
-    bool all =
-        !permit || dtkv_access_may (permit->access, permit->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
-    const dtkv_session_t *session = dtkv_session_or_shared_for (
-        view->sessions, request->session.id, view->now_ms, all ? NULL : permit->who);
+    const dtkv_principal_t *confined = session_ops_confined (permit);
+    const dtkv_session_t *session =
+        dtkv_session_or_shared_for (view->sessions, request->session.id, view->now_ms, confined);
     const int code = session ? s_check_switch (view, session->id) : DTKV_SESSION_UNKNOWN;
     if (code) {
         return dtkv_answer_nil (reply, code);
     }
     msgpack_write_array (reply, 3);
-    s_write_session (view, session, 0, reply);
+    const session_view_t sessions = s_view (view);
+    session_ops_describe (&sessions, session, 0, reply);
     s_write_nodes (view, request,
-                   !all && dtkv_principal_is_shared (session->principal) ? permit : NULL, reply);
+                   confined && dtkv_principal_is_shared (session->principal) ? permit : NULL, reply);
     return DTKV_SUCCESS;
 }
 

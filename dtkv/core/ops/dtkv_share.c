@@ -24,29 +24,10 @@ enum {
     // A grant that has only these rights makes nothing count for its principal.
     VISITING = PROTOCOL_RIGHT_LIST | PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WATCH |
                PROTOCOL_RIGHT_LOCK | PROTOCOL_RIGHT_OPERATE | PROTOCOL_RIGHT_PUBLISH,
-    SESSIONS_PART = 10, // A principal has no more than this part of all sessions,
-    READERS_PART = 10,  // and all readers together this part of the leases.
+    READERS_PART = 10, // All readers together have no more than this part of the leases.
 };
 
 enum { SHOWN_BYTES = 200, PAGE_PRINCIPALS = 1000 };
-
-typedef struct {
-    uint64_t used;
-    uint64_t limit;
-} s_share_t;
-
-static int s_judge (s_share_t share, protocol_pool_t pool, int code, dt_buffer_t *why)
-{
-    if (share.used < share.limit) {
-        return 0;
-    }
-    if (why) {
-        dt_buffer_clear (why);
-        protocol_ledger_refuse (why, pool, share.limit, false);
-        why->bytes = strlen ((const char *) why->data);
-    }
-    return protocol_why_end (why, code);
-}
 
 // --- tables --------------------------------------------------------------------------------------
 
@@ -135,8 +116,8 @@ static int s_compare_paths (const void *one, const void *other)
     return dtkv_path_compare (a->data, a->bytes, b->data, b->bytes);
 }
 
-static s_share_t s_share_of_table (const dtkv_tree_t *tree, const dtkv_principal_t *who,
-                                   protocol_pool_t pool, s_share_t whole)
+static session_share_t s_share_of_table (const dtkv_tree_t *tree, const dtkv_principal_t *who,
+                                   protocol_pool_t pool, session_share_t whole)
 {
     dt_buffer_t collected = {0};
     dtkv_access_each_grant (tree->access, who, s_collect_path, &collected);
@@ -164,15 +145,15 @@ static s_share_t s_share_of_table (const dtkv_tree_t *tree, const dtkv_principal
         }
     }
     dt_buffer_deinit (&collected);
-    return (s_share_t){used, is_table ? protocol_ledger_share (pool, whole.limit, whole.used, used)
+    return (session_share_t){used, is_table ? protocol_ledger_share (pool, whole.limit, whole.used, used)
                              : left == UINT64_MAX ? whole.limit
                                                   : used + left};
 }
 
-static s_share_t s_whole_table (const dtkv_tree_t *tree, const dtkv_limits_t *limits,
+static session_share_t s_whole_table (const dtkv_tree_t *tree, const dtkv_limits_t *limits,
                                 protocol_pool_t pool)
 {
-    return (s_share_t){s_count (tree, pool, (msgpack_slice_t){0}), s_size (tree, pool, limits)};
+    return (session_share_t){s_count (tree, pool, (msgpack_slice_t){0}), s_size (tree, pool, limits)};
 }
 
 static bool s_is_team (const dtkv_tree_t *tree, const dtkv_principal_t *who)
@@ -284,34 +265,16 @@ int dtkv_share_judge (const dtkv_context_t *self, protocol_pool_t pool, const dt
         return 0;
     }
     const int code = s_judge_memory (self, pool, path);
-    const s_share_t whole = s_whole_table (self->tree, self->limits, pool);
+    const session_share_t whole = s_whole_table (self->tree, self->limits, pool);
     // Nobody is over a share while all entries together would fit into one.
     if (code || whole.used < protocol_ledger_share (pool, whole.limit, 0, 0)) {
         return code;
     }
-    return s_judge (s_share_of_table (self->tree, self->who, pool, whole), pool,
+    return session_share_judge (s_share_of_table (self->tree, self->who, pool, whole), pool,
                     PROTOCOL_REASON_OVER_SHARE, self->why);
 }
 
 // --- sessions ------------------------------------------------------------------------------------
-
-static s_share_t s_share_of_sessions (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
-                                      const dtkv_principal_t *who)
-{
-    const uint64_t size = sessions->limits->sessions_max;
-    const uint64_t used = dtkv_session_owners_count (&sessions->owners, who->number);
-    const uint64_t share = protocol_ledger_share (PROTOCOL_POOL_SESSIONS, size,
-                                                  sessions->count - sessions->shared, used);
-    return (s_share_t){used,
-                       dtkv_least (size / SESSIONS_PART + 1, tree->has_shares ? share : size + 1)};
-}
-
-int dtkv_share_judge_session (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
-                              const dtkv_principal_t *who, dt_buffer_t *why)
-{
-    return s_judge (s_share_of_sessions (tree, sessions, who), PROTOCOL_POOL_SESSIONS,
-                    DTKV_TOO_MANY_SESSIONS, why);
-}
 
 // Principals that may write the same paths are one team, which is known by a hash of those paths.
 enum { TEAM_READERS, TEAM_NONE, TEAM_UNKNOWN };
@@ -401,7 +364,7 @@ static uint64_t s_leases_size (const dtkv_sessions_t *sessions, uint64_t team)
 }
 
 // Readers have a pool of their own, so their leases take nothing from a gateway.
-static s_share_t s_share_of_leases (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
+static session_share_t s_share_of_leases (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
                                     const s_payer_t *payers, const dtkv_principal_t *who)
 {
     const uint64_t team = s_team (tree, who);
@@ -420,8 +383,8 @@ static s_share_t s_share_of_leases (const dtkv_tree_t *tree, const dtkv_sessions
     }
     const uint64_t size = s_leases_size (sessions, team);
     return team == TEAM_UNKNOWN
-               ? (s_share_t){total, size}
-               : (s_share_t){used, protocol_ledger_share (PROTOCOL_POOL_LEASES, size, total, used)};
+               ? (session_share_t){total, size}
+               : (session_share_t){used, protocol_ledger_share (PROTOCOL_POOL_LEASES, size, total, used)};
 }
 
 int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
@@ -436,16 +399,16 @@ int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sess
         return 0;
     }
     s_payer_t *payers = s_payers_new (tree, sessions);
-    const s_share_t share = s_share_of_leases (tree, sessions, payers, who);
+    const session_share_t share = s_share_of_leases (tree, sessions, payers, who);
     s_payers_free (payers, sessions);
-    return s_judge (share, PROTOCOL_POOL_LEASES, DTKV_TOO_MANY_SESSIONS, why);
+    return session_share_judge (share, PROTOCOL_POOL_LEASES, DTKV_TOO_MANY_SESSIONS, why);
 }
 
 // --- group_usage ---------------------------------------------------------------------------------
 
 typedef struct {
     const dtkv_view_t *view;
-    s_share_t tables[PROTOCOL_POOLS]; // Of the pools that count what is stored at a path.
+    session_share_t tables[PROTOCOL_POOLS]; // Of the pools that count what is stored at a path.
     s_payer_t *payers;                // Owned.
     dt_buffer_t rows;
     uint32_t count;
@@ -453,7 +416,7 @@ typedef struct {
 
 // `who` is NULL in the row for all clients.
 static void s_report (s_report_t *self, const dtkv_principal_t *who, protocol_pool_t pool,
-                      s_share_t share)
+                      session_share_t share)
 {
     const uint64_t own =
         who && who->limits && pool < PROTOCOL_POOLS_LIMITED ? who->limits->values[pool] : 0;
@@ -472,15 +435,15 @@ static void s_report_all (s_report_t *self)
     const dtkv_sessions_t *sessions = self->view->sessions;
     const dtkv_limits_t *limits = self->view->limits;
     s_report (self, NULL, PROTOCOL_POOL_KEPT_BYTES,
-              (s_share_t){sessions->bytes, limits->session_all_bytes_max});
+              (session_share_t){sessions->bytes, limits->session_all_bytes_max});
     s_report (self, NULL, PROTOCOL_POOL_HOLD_BYTES,
-              (s_share_t){self->view->tree->cross->holds.memory, DTKV_HOLDS_BYTES_MAX});
+              (session_share_t){self->view->tree->cross->holds.memory, DTKV_HOLDS_BYTES_MAX});
     s_report (self, NULL, PROTOCOL_POOL_OUTBOX_BYTES,
-              (s_share_t){self->view->tree->topics->taps.bytes, DTKV_OUTBOX_BYTES_MAX});
+              (session_share_t){self->view->tree->topics->taps.bytes, DTKV_OUTBOX_BYTES_MAX});
     s_report (self, NULL, PROTOCOL_POOL_SESSIONS,
-              (s_share_t){sessions->count - sessions->shared, limits->sessions_max});
+              (session_share_t){sessions->count - sessions->shared, limits->sessions_max});
     s_report (self, NULL, PROTOCOL_POOL_LEASES,
-              (s_share_t){sessions->shared, self->view->tree->has_shares
+              (session_share_t){sessions->shared, self->view->tree->has_shares
                                                 ? s_leases_size (sessions, TEAM_UNKNOWN)
                                                 : limits->sessions_max});
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
@@ -492,21 +455,21 @@ static void s_report_principal (s_report_t *self, const dtkv_principal_t *who)
 {
     const dtkv_tree_t *tree = self->view->tree;
     const dtkv_sessions_t *sessions = self->view->sessions;
-    const s_share_t share = s_share_of_sessions (tree, sessions, who);
+    const session_share_t share = session_ops_share (sessions, who, tree->has_shares);
     s_report (self, who, PROTOCOL_POOL_SESSIONS, share);
     if (share.used > 0) {
         const uint64_t size = sessions->limits->session_all_bytes_max;
         const uint64_t kept = dtkv_session_owners_at (&sessions->owners, who->number)->bytes;
         s_report (
             self, who, PROTOCOL_POOL_KEPT_BYTES,
-            (s_share_t){kept, protocol_ledger_share (PROTOCOL_POOL_KEPT_BYTES, size - size / 4,
+            (session_share_t){kept, protocol_ledger_share (PROTOCOL_POOL_KEPT_BYTES, size - size / 4,
                                                      sessions->bytes, kept)});
     }
     s_report (self, who, PROTOCOL_POOL_HOLD_BYTES,
-              (s_share_t){dtkv_holds_memory_of (&tree->cross->holds, who->number),
+              (session_share_t){dtkv_holds_memory_of (&tree->cross->holds, who->number),
                           dtkv_holds_share (&tree->cross->holds, who->number)});
     s_report (self, who, PROTOCOL_POOL_OUTBOX_BYTES,
-              (s_share_t){dtkv_taps_bytes_of (&tree->topics->taps, who->number),
+              (session_share_t){dtkv_taps_bytes_of (&tree->topics->taps, who->number),
                           dtkv_taps_share (&tree->topics->taps, who->number)});
     if (dtkv_session_owners_count (&sessions->owners, DTKV_SESSION_SHARED | who->number) > 0) {
         s_report (self, who, PROTOCOL_POOL_LEASES,
@@ -536,12 +499,12 @@ static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *requ
     }
     const dtkv_topic_sums_t *sums = &tree->topics->sums;
     const uint64_t copied_max = tree->topics->copied_bytes_max;
-    report.tables[PROTOCOL_POOL_JOBS] = (s_share_t){sums->jobs_and_takes, PROTOCOL_GROUP_JOBS_MAX};
+    report.tables[PROTOCOL_POOL_JOBS] = (session_share_t){sums->jobs_and_takes, PROTOCOL_GROUP_JOBS_MAX};
     report.tables[PROTOCOL_POOL_COPIES] =
-        (s_share_t){sums->copied_bytes,
+        (session_share_t){sums->copied_bytes,
                     dtkv_least (copied_max ? copied_max : UINT64_MAX, DTKV_GROUP_COPIED_BYTES_MAX)};
     report.tables[PROTOCOL_POOL_TOPIC_MEMORY] =
-        (s_share_t){tree->root->topic_use.memory, PROTOCOL_USAGE_NONE};
+        (session_share_t){tree->root->topic_use.memory, PROTOCOL_USAGE_NONE};
     uint64_t at = request->session.first_principal;
     if (at == 0) {
         s_report_all (&report);

@@ -28,10 +28,8 @@ int dtkv_share_judge_keys (const dtkv_context_t *self, const dtkv_quota_t *quota
 // Add to the unfinished text of a refusal how much of a quota the copies of jobs take, if any.
 void dtkv_share_mention_copies (const dtkv_context_t *self, const dtkv_quota_t *quota);
 
-// May a principal get another session, or another shared session? Access rules are in force. These two
-// also know the limits of lower feature levels. `why` may be NULL.
-int dtkv_share_judge_session (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
-                              const dtkv_principal_t *who, dt_buffer_t *why);
+// May a principal get another shared session? Access rules are in force. This also knows the limits of
+// lower feature levels. `why` may be NULL.
 int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
                             const dtkv_principal_t *who, dt_buffer_t *why);
 

@@ -15,29 +15,13 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/tree/dtkv_order.h"
-
-enum {
-    DTKV_NODE_DIRECTORY = 1,
-    DTKV_NODE_LOCK = 2,
-    DTKV_NODE_TEMPORARY = 4,
-    DTKV_NODE_MOUNT = 8, // a value that says where the subtree lives (dtkv_mounts.h)
-    DTKV_NODE_ATTACHED = 16, // a temporary value that others than its owner may change, too
-    DTKV_NODE_TOPIC = 32, // A topic, a node inside one, or a count of partitions (dtkv_topic_nodes.h).
-};
+#include "raft/session/node_fields.h"
 
 enum { DTKV_NODE_LARGE_BYTES = 2048 }; // A value of at least this size is large.
 
 typedef struct dtkv_directory dtkv_directory_t;
 typedef struct dtkv_node dtkv_node_t;
 typedef struct dtkv_temporary dtkv_temporary_t; // dtkv_temporary.h
-
-// How long a node lives. All 0: for ever.
-typedef struct {
-    uint64_t owner;       // session whose end is the node's; 0: none
-    uint64_t ttl_ms;      // 0: as long as the owner
-    uint64_t deadline_ms; // cluster time at which it expires; UINT64_MAX with ttl 0
-    bool attached;        // a value that ends with its owner, but is everybody's to change
-} dtkv_lifetime_t;
 
 struct dtkv_node {
     dtkv_directory_t *parent;  // NULL: the root, or not in a tree

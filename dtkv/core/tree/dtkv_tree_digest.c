@@ -2,7 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_digest.h"
+#include "dtkv/core/tree/dtkv_node_record.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { OWING_MAX = 8192 }; // whoever asks for the digest waits for so many hashes

@@ -15,6 +15,7 @@
 #include "base/dt_env.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "raft/machine/raft_side_effects.h"
+#include "raft/engine/node.h"
 
 typedef struct node_audit node_audit_t;
 
@@ -24,12 +25,6 @@ typedef struct {
     uint32_t node_id;      //
     uint64_t directory_id; // of the data directory
 } node_audit_options_t;
-
-typedef struct {
-    uint64_t lines_lost; // that the file lacks
-    uint64_t bytes;      // of lines that are not in the file yet
-    bool failing;        // the last write failed, or has taken long
-} node_audit_state_t;
 
 // Go on in the file, behind its last whole line, or begin one. Errors are logged with the remedy:
 // DT_ERR_IO, DT_ERR_IN_USE, DT_ERR_FOREIGN (it is no audit file), DT_ERR_NEWER_FORMAT.

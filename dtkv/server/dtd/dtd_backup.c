@@ -15,6 +15,7 @@
 #include "dtkv/server/dtd/dtd_backup_source.h"
 #include "dtkv/server/restore/node_restore.h"
 #include "transport/security/curve_key_read.h"
+#include "dtkv/server/store/node_tree.h"
 
 struct dtd_backup {
     const node_config_t *config;        // Borrowed. The settings of backups never change.

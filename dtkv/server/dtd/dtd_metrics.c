@@ -11,6 +11,7 @@
 #include "dtkv/server/dtd/dtd_metrics_parts.h"
 #include "dtkv/server/dtd/dtd_reach.h"
 #include "transport/http/http_metrics.h"
+#include "dtkv/server/store/node_tree.h"
 
 enum {
     ANSWER_MS = 1000, // of the node to one question; less than before the client asks another node

@@ -1,4 +1,5 @@
 #include "dtkv/server/dtd/dtd_metrics_parts.h"
+#include "dtkv/server/store/node_tree.h"
 
 static void s_add_seconds (metrics_text_t *text, const char *name, uint64_t ms)
 {

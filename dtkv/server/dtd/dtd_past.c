@@ -16,6 +16,7 @@
 #include "transport/http/http_metrics.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
+#include "dtkv/server/store/node_tree.h"
 
 // One step asks GROUPS_MAX groups in turn, and those of up to as many more that had topics before.
 enum { GROUPS_MAX = 100, ASK_MS = 1000, STEP_WORK_MS = 5000, TOPICS_MAX = 2 * CONSOLE_TRENDS_MAX };

@@ -18,22 +18,13 @@
 #ifndef NODE_RESTORE_H
 #define NODE_RESTORE_H
 
-#include "raft/engine/node_config.h"
+#include "raft/engine/node_store.h"
 #include "raft/core/raft_origin.h"
 #include "storage/vfs/vfs.h"
 
 #define NODE_RESTORE_STEP RAFT_RESTORE_STEP
 
-// Fill the data directory of the settings, which must be empty or missing. The backup may come
-// through a pipe, or from standard input: `-`. A crash, or an error, leaves a directory that no
-// node starts with. Errors are logged with the remedy: those of node_backup_load and of the disk;
-// DT_ERR_INVALID: the settings do not fit; DT_ERR_FOREIGN: the directory is not empty;
-// DT_ERR_NOT_FOUND: the backup lacks a group that the settings name or a mount point leads to.
-// Without `salvage`, so does a doubtful backup, but a node can then start with the directory.
-int node_restore (const node_config_t *config, const char *backup, bool salvage,
-                  const dt_env_t *env);
-
-// The same with a directory that is there, as the root of a vfs.
+// As node_restore, with a directory that is there, as the root of a vfs.
 int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *backup, bool salvage,
                        const dt_env_t *env);
 

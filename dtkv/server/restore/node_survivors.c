@@ -177,7 +177,7 @@ bool node_survivors_rules_are_newer (const rules_edition_t *rules, const node_ba
         return false;
     }
     const rules_version_t held =
-        rules_version_of_store (backup->group_id, dtkv_machine_store (backup->machine));
+        rules_version_of_state (backup->group_id, dtkv_store_rules (dtkv_machine_store (backup->machine)));
     if (!held.in_force) {
         return rules->version.in_force;
     }

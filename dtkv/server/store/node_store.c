@@ -9,6 +9,8 @@
 #include "dtkv/cluster/crossing/migrator.h"
 #include "dtkv/cluster/crossing/quota_sync.h"
 #include "dtkv/core/machine/dtkv_machine.h"
+#include "dtkv/core/ops/dtkv_level.h"
+#include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/server/audit/node_acts.h"
 #include "dtkv/server/store/node_tree.h"
 #include "storage/node/hidden_groups.h"
@@ -24,6 +26,7 @@ struct node_store {
     migrator_t *migrator;        // Moves subtrees between groups.
     cross_service_t *crossing;   // Coordinates transactions across groups.
     cluster_actor_t *cluster;    // NULL if the node has no peer endpoint.
+    dtkv_history_share_t history; // The memory for the last changes of all trees.
 };
 
 static int s_create (node_store_t **self_p, const node_config_t *config, const dt_env_t *env)
@@ -31,6 +34,7 @@ static int s_create (node_store_t **self_p, const node_config_t *config, const d
     node_store_t *self = *self_p = dt_zalloc (1, sizeof *self);
     self->config = config;
     self->env = env;
+    self->history.bytes_max = config->history_bytes_total;
     return 0;
 }
 
@@ -59,9 +63,34 @@ static void s_heed (node_store_t *self, rules_board_t *rules)
     self->homes = home_guard_new (self->env);
 }
 
-static void s_listen (node_store_t *self, dtkv_store_options_t *options)
+static dtkv_audit_t *s_audit_of (node_store_t *self, uint32_t group_id)
 {
-    options->audit = self->audit ? node_audit_of_group (self->audit, options->group_id) : NULL;
+    return self->audit ? node_audit_of_group (self->audit, group_id) : NULL;
+}
+
+static void s_on_applied (const session_witness_t *witness, const session_applied_t *applied)
+{
+    const dtkv_recorder_t recorder = {witness->of_group, node_acts_take_entry, witness->of_node};
+    dtkv_recorder_tell (&recorder, applied);
+}
+
+static void s_on_loaded (const session_witness_t *witness, uint64_t log_index)
+{
+    dtkv_audit_t *audit = witness->of_group;
+    if (audit) {
+        audit->skip (audit, log_index);
+    }
+}
+
+static session_witness_t s_witness (node_store_t *self, uint32_t group_id)
+{
+    return (session_witness_t){s_on_applied, s_on_loaded, self->acts, s_audit_of (self, group_id)};
+}
+
+void node_store_listen (node_store_t *self, dtkv_store_options_t *options)
+{
+    options->history_share = &self->history;
+    options->audit = s_audit_of (self, options->group_id);
     options->on_act = node_acts_take_entry;
     options->act_argument = self->acts;
     options->on_spans = quota_sync_on_spans;
@@ -76,6 +105,8 @@ static void s_serve (node_store_t *self, const peer_address_t *listening,
                      raft_node_options_t *options)
 {
     const node_config_t *config = self->config;
+    options->needs = dtkv_room_needed;
+    options->level = dtkv_operation_level;
     options->new_hidden_machine = node_machine_new_hidden;
     options->is_built_in = dtkv_machine_is;
     options->witness = (net_witness_t){self->acts, node_acts_take_request};
@@ -140,9 +171,9 @@ static node_audit_state_t s_audit (const node_store_t *self)
     return node_audit_state (self->audit);
 }
 
-static cluster_summary_t s_summary (const node_store_t *self)
+cluster_summary_t node_cluster_summary (const node_t *node)
 {
-    return cluster_actor_summary (self->cluster);
+    return cluster_actor_summary (node_store_of (node)->cluster);
 }
 
 const node_store_ops_t node_store = {
@@ -150,12 +181,11 @@ const node_store_ops_t node_store = {
     .create = s_create,
     .open = s_open,
     .heed = s_heed,
-    .listen = s_listen,
+    .witness = s_witness,
     .serve = s_serve,
     .destroy = s_destroy,
     .watch = s_watch,
     .hold_links = s_hold_links,
     .reopen_audit = s_reopen_audit,
     .audit = s_audit,
-    .summary = s_summary,
 };

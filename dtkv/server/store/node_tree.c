@@ -13,10 +13,24 @@
 
 enum { WATCH_STREAMS_MAX = 10000 }; // of a group
 
-dt_machine_t *node_tree_new (const node_config_t *config, const dtkv_store_options_t *store,
-                             const dt_env_t *env, const node_machine_shares_t *shares)
+// The default of history-bytes-max. A group whose limit was raised has clients that depend on its history.
+enum { HISTORY_SAVED_ABOVE = 16 * 1024 * 1024 };
+
+dt_machine_t *node_tree_new (const node_config_t *config, uint32_t group_id, const dt_env_t *env,
+                             const node_machine_shares_t *shares)
 {
-    dt_machine_t *machine = dtkv_machine_new (store);
+    dtkv_store_options_t store = {
+        .limits = DTKV_LIMITS_DEFAULT,
+        .node_sessions_max = (uint32_t) config->sessions_max,
+        .hash_seed = env->entropy (env),
+        .history_bytes_max = config->presets.values[GROUP_SETTING_HISTORY_BYTES_MAX],
+        .history_saved_above = HISTORY_SAVED_ABOVE,
+        .group_id = group_id,
+    };
+    if (shares && shares->store) {
+        node_store_listen (shares->store, &store);
+    }
+    dt_machine_t *machine = dtkv_machine_new (&store);
     dtkv_machine_let_save_history (machine, env);
     dtkv_machine_use_zones (machine, (dtkv_zones_t){.read = node_zones_read});
     if (shares) {
@@ -24,7 +38,7 @@ dt_machine_t *node_tree_new (const node_config_t *config, const dtkv_store_optio
         dtkv_machine_heed (machine, shares->rules);
         dtkv_machine_let_warn (machine, env);
     }
-    if (store->history_bytes_max) {
+    if (store.history_bytes_max) {
         const dtkv_watches_options_t watches = {config->watches_max, WATCH_STREAMS_MAX,
                                                 .pool = shares ? shares->watches : NULL};
         dtkv_machine_let_watch (machine, &watches);

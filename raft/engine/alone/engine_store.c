@@ -5,7 +5,6 @@
 #include "base/dt_error.h"
 #include "raft/session/machine/session_machine.h"
 #include "raft/engine/node_store.h"
-#include "dtkv/server/restore/node_restore.h"
 
 static const char s_part[] = "node"; // In log lines.
 

@@ -7,7 +7,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "base/dt_sorted.h"
-#include "dtkv/core/ops/dtkv_permit.h"
+#include "raft/session/access_permit.h"
 #include "raft/session/machine/rules_board_private.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -126,10 +126,10 @@ rules_group_t *rules_board_group (rules_board_t *self, uint32_t group_id)
     return dt_sorted_put (&self->groups, &self->groups_count, sizeof *self->groups, group_id);
 }
 
-void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_t *store)
+void rules_board_note (rules_board_t *self, uint32_t group_id, dtkv_rules_state_t state)
 {
-    const dtkv_access_t *access = dtkv_store_own_access (store);
-    const rules_version_t version = rules_version_of_store (group_id, store);
+    const dtkv_access_t *access = state.own;
+    const rules_version_t version = rules_version_of_state (group_id, state);
     bool own = version.in_force && !version.is_copy;
     pthread_mutex_lock (&self->lock);
     rules_group_t *group = rules_board_group (self, group_id);
@@ -142,11 +142,11 @@ void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_
     dtkv_access_t former = group->access;
     dtkv_access_copy (&group->access, access);
     group->own = own;
-    group->offset = dtkv_store_rules_offset (store);
-    group->store = store;
+    group->offset = state.offset;
+    group->store = state.own;
     pthread_mutex_unlock (&self->lock);
     dtkv_access_deinit (&former);
-    rules_edition_t *edition = is_news ? rules_edition_of_store (group_id, store) : NULL;
+    rules_edition_t *edition = is_news ? rules_edition_of_state (group_id, state) : NULL;
     if (!edition) {
         return;
     }
@@ -439,35 +439,35 @@ void rules_reader_deinit (rules_reader_t *self)
     }
 }
 
-void rules_reader_renew (rules_reader_t *self, dtkv_store_t *store)
+void rules_reader_renew (rules_reader_t *self, dtkv_rules_state_t state)
 {
     if (!self->board) {
         return;
     }
     rules_board_take (self->board, &self->held);
-    const dtkv_access_t *own = dtkv_store_own_access (store);
+    const dtkv_access_t *own = state.own;
     bool made_here = own->in_force && own->source == 0;
-    dtkv_store_guard_by (store, self->held && !made_here ? &self->held->access : NULL);
+    *state.newer = self->held && !made_here ? &self->held->access : NULL;
 }
 
 static __attribute__ ((cold, noinline)) void
-s_note_change (rules_reader_t *self, dtkv_store_t *store, const dt_entry_t *entry)
+s_note_change (rules_reader_t *self, dtkv_rules_state_t state, const dt_entry_t *entry)
 {
-    const dtkv_access_t *access = dtkv_store_own_access (store);
+    const dtkv_access_t *access = state.own;
     if (self->has_copy && !access->in_force && entry && entry->operation != DTKV_RULES_COPY) {
         s_drop_copy (self->board, self->group_id, entry->index);
     }
     self->noted = access->built_from;
-    self->store = store;
+    self->store = state.own;
     self->has_copy = access->in_force && access->source != 0;
-    rules_board_note (self->board, self->group_id, store);
-    rules_reader_renew (self, store);
+    rules_board_note (self->board, self->group_id, state);
+    rules_reader_renew (self, state);
 }
 
-void rules_reader_note (rules_reader_t *self, dtkv_store_t *store, const dt_entry_t *entry)
+void rules_reader_note (rules_reader_t *self, dtkv_rules_state_t state, const dt_entry_t *entry)
 {
     // A state that was restored counts its changes from the start, so the number may be the same.
-    if ((self->noted != dtkv_store_own_access (store)->built_from || !entry) && self->board) {
-        s_note_change (self, store, entry);
+    if ((self->noted != state.own->built_from || !entry) && self->board) {
+        s_note_change (self, state, entry);
     }
 }

@@ -25,6 +25,7 @@
 
 #include "raft/session/machine/rules_edition.h"
 #include "transport/net/net_guard.h"
+#include "raft/machine/dt_machine.h"
 
 typedef struct rules_board rules_board_t;
 
@@ -47,7 +48,7 @@ void rules_board_set_sizes (rules_board_t *self, size_t whole_bytes, size_t page
 void rules_board_on_news (rules_board_t *self, rules_board_fn *news, void *argument);
 
 // The rules in a group's state have changed, or it was restored.
-void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_t *store);
+void rules_board_note (rules_board_t *self, uint32_t group_id, dtkv_rules_state_t state);
 
 // Put the newest edition in the place of *held, if that is another one. *held stays NULL as long as
 // there have never been any rules. The caller releases it in the end.
@@ -82,9 +83,9 @@ typedef struct {
 void rules_reader_deinit (rules_reader_t *self);
 
 // An entry was applied, or another state taken (entry NULL): tell the board if its rules changed.
-void rules_reader_note (rules_reader_t *self, dtkv_store_t *store, const dt_entry_t *entry);
+void rules_reader_note (rules_reader_t *self, dtkv_rules_state_t state, const dt_entry_t *entry);
 
 // Before reads, and before watches are served: judge them by the newest rules.
-void rules_reader_renew (rules_reader_t *self, dtkv_store_t *store);
+void rules_reader_renew (rules_reader_t *self, dtkv_rules_state_t state);
 
 #endif // RULES_BOARD_H

@@ -13,7 +13,7 @@ enum { RULES_ANSWERED_MAX = 32 };
 typedef struct {
     uint32_t group_id;         // first, for dt_sorted.h
     bool own;                  // rules that were made here
-    uint64_t offset;           // As dtkv_store_rules_offset says.
+    uint64_t offset;           // As in dtkv_rules_state_t.
     const void *store;         // Only compared: the store that has said so.
     dtkv_access_t access;      // Owned: a copy of its index.
     rules_edition_t *proposed; // Held, or NULL: what its log has been given last,

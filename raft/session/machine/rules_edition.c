@@ -66,15 +66,15 @@ bool rules_version_digests (const void *data, size_t bytes, msgpack_slice_t *dig
     return elements > VERSION_ELEMENTS && cursor.rc == 0;
 }
 
-rules_version_t rules_version_of_store (uint32_t group_id, const dtkv_store_t *store)
+rules_version_t rules_version_of_state (uint32_t group_id, dtkv_rules_state_t state)
 {
-    const dtkv_access_t *access = dtkv_store_own_access (store);
+    const dtkv_access_t *access = state.own;
     if (access->in_force && access->source != 0) {
         // A partial copy says only that there are rules, so every edition of them outranks it.
         const uint64_t index = access->is_partial ? 1 : access->source_index;
         return (rules_version_t){access->source, index, true, true};
     }
-    const uint64_t index = dtkv_store_log_index (store) + dtkv_store_rules_offset (store);
+    const uint64_t index = state.log_index + state.offset;
     return (rules_version_t){group_id, index, access->in_force, false};
 }
 
@@ -91,14 +91,14 @@ rules_edition_t *rules_edition_new (const rules_version_t *version, const dtkv_a
     return self;
 }
 
-rules_edition_t *rules_edition_of_store (uint32_t group_id, const dtkv_store_t *store)
+rules_edition_t *rules_edition_of_state (uint32_t group_id, dtkv_rules_state_t state)
 {
-    const rules_version_t version = rules_version_of_store (group_id, store);
+    const rules_version_t version = rules_version_of_state (group_id, state);
     if (version.group == 0 || (version.index == 0 && version.in_force)) {
         return NULL;
     }
     dtkv_access_t access;
-    dtkv_store_copy_access (store, &access);
+    dtkv_access_copy_whole (&access, state.own, state.limits);
     rules_edition_t *self = rules_edition_new (&version, &access);
     dtkv_access_deinit (&access);
     return self;

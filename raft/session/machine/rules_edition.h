@@ -11,7 +11,6 @@
 
 #include <stdatomic.h>
 
-#include "dtkv/core/dtkv_store.h"
 #include "raft/session/dtkv_rules.h"
 
 // Which edition this is. All zero: none is known.
@@ -42,13 +41,13 @@ bool rules_version_read (rules_version_t *self, const void *data, size_t bytes);
 bool rules_version_digests (const void *data, size_t bytes, msgpack_slice_t *digests);
 
 // The version of the rules in a group's state, be they its own or a copy.
-rules_version_t rules_version_of_store (uint32_t group_id, const dtkv_store_t *store);
+rules_version_t rules_version_of_state (uint32_t group_id, dtkv_rules_state_t state);
 
 // Make an edition of a copy of an index.
 rules_edition_t *rules_edition_new (const rules_version_t *version, const dtkv_access_t *access);
 
 // The rules in a group's state, be they its own or a copy.
-rules_edition_t *rules_edition_of_store (uint32_t group_id, const dtkv_store_t *store);
+rules_edition_t *rules_edition_of_state (uint32_t group_id, dtkv_rules_state_t state);
 
 // An edition which says that a group has no rules at an index.
 rules_edition_t *rules_edition_of_none (uint32_t group_id, uint64_t index);

@@ -55,7 +55,7 @@ static int s_answer_end (dt_buffer_t *body, size_t at, int number)
     return DTKV_SUCCESS;
 }
 
-// What the store does with a command that its session admits.
+// What is done with a command that its session admits.
 static int s_command (void *argument, const dt_entry_t *entry, dt_buffer_t *body)
 {
     session_machine_t *self = argument;
@@ -105,7 +105,8 @@ static int s_check (const dt_machine_t *machine, uint32_t operation, const uint8
         return s_check_inner (self, operation, body, bytes, text);
     }
     if (protocol_is_of_sessions (operation) || protocol_reads_sessions (operation)) {
-        return dtkv_operation_admit ((uint16_t) operation, body, bytes, &self->options.limits);
+        return session_state_check (&self->options.limits, (uint16_t) operation,
+                                    (msgpack_slice_t){body, bytes});
     }
     *text = "this group runs a custom state machine, which accepts only the operations command "
             "and query";
@@ -120,7 +121,7 @@ static int s_tick (session_machine_t *self, const dt_entry_t *entry, dt_buffer_t
     if (ops->due_ms && ops->due_ms (self->inner) <= entry->cluster_time_ms) {
         size_t before = body->bytes;
         dt_entry_t inner = *entry;
-        inner.index = dtkv_store_applied_index (self->sessions); // as for commands
+        inner.index = session_state_index (self->sessions); // as for commands
         number = ops->apply (self->inner, &inner, body);
         body->bytes = before;
     }
@@ -133,16 +134,16 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
     if (self->is_unusable) {
         return DT_MACHINE_STOP;
     }
-    dtkv_outcome_t outcome;
-    int code = dtkv_store_apply (self->sessions, entry, body, &outcome);
+    const dtkv_outcome_t outcome = session_state_apply (self->sessions, entry, body);
+    int code = outcome.code;
     self->reply_index = outcome.index;
-    rules_reader_note (&self->rules, self->sessions, entry);
+    rules_reader_note (&self->rules, session_state_rules (self->sessions), entry);
     dtkv_agreed_t agreed;
     if (entry->type == DT_ENTRY_CONFIG && dtkv_config_read (entry, &agreed)) {
         session_machine_tell_level (machine, agreed.has_level_13   ? DT_LEVEL_SAFE_DEFAULTS
                                              : agreed.has_level_11 ? DT_LEVEL_CORRECTIONS
                                                                    : 0);
-        dtkv_store_agree_on_sessions (self->sessions, agreed.sessions_max);
+        session_state_tell_sessions_max (self->sessions, agreed.sessions_max);
     }
     if (entry->type == DT_ENTRY_CLOCK && s_tick (self, entry, body) == DT_MACHINE_STOP) {
         code = DT_MACHINE_STOP;
@@ -160,8 +161,8 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
     uint16_t number;
     msgpack_slice_t payload;
     if (protocol_reads_sessions (operation)) {
-        return dtkv_store_read_for (self->sessions, self->who, operation, body, bytes,
-                                    self->cluster_ms, reply);
+        return session_state_read (self->sessions, self->who, operation, (msgpack_slice_t){body, bytes},
+                                   self->cluster_ms, reply);
     }
     if (operation != PROTOCOL_QUERY ||
         !protocol_command_read (body, bytes, &number, &payload, &(bool){false})) {
@@ -169,7 +170,7 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
         return DTKV_CLIENT_REQ_ERROR;
     }
     int refusal =
-        self->is_unusable ? DT_ERR_NOT_READY : dtkv_store_may_query (self->sessions, self->who);
+        self->is_unusable ? DT_ERR_NOT_READY : session_state_may_query (self->sessions, self->who);
     if (refusal) {
         msgpack_write_nil (reply);
         return refusal;
@@ -198,7 +199,7 @@ static uint64_t s_reply_index (const dt_machine_t *machine)
 
 static uint64_t s_applied (const dt_machine_t *machine)
 {
-    return dtkv_store_log_index (s_of_const (machine)->sessions);
+    return session_state_log_index (s_of_const (machine)->sessions);
 }
 
 // A machine on disk is asked nothing while it is unusable.
@@ -212,7 +213,7 @@ static uint64_t s_digest (const dt_machine_t *machine)
 {
     const session_machine_t *self = s_of_const (machine);
     const dt_machine_ops_t *ops = s_optional_ops (self);
-    return dtkv_store_digest (self->sessions) +
+    return session_state_digest (self->sessions) +
            dt_hash_mix (ops->digest ? ops->digest (self->inner) : 0);
 }
 
@@ -220,7 +221,7 @@ static uint64_t s_due_ms (const dt_machine_t *machine)
 {
     const session_machine_t *self = s_of_const (machine);
     const dt_machine_ops_t *ops = s_optional_ops (self);
-    uint64_t sessions_ms = dtkv_store_due_ms (self->sessions);
+    uint64_t sessions_ms = session_state_due_ms (self->sessions);
     uint64_t inner_ms = ops->due_ms ? ops->due_ms (self->inner) : UINT64_MAX;
     return sessions_ms < inner_ms ? sessions_ms : inner_ms;
 }
@@ -230,7 +231,7 @@ static uint32_t s_status (const dt_machine_t *machine, dt_buffer_t *map)
     const session_machine_t *self = s_of_const (machine);
     const dt_machine_ops_t *ops = s_optional_ops (self);
     protocol_status_add_text (map, "machine", self->name);
-    protocol_status_add_uint (map, "sessions", dtkv_store_sessions (self->sessions));
+    protocol_status_add_uint (map, "sessions", session_state_count (self->sessions));
     protocol_status_add_uint (map, "digest", s_digest (machine));
     return 3 + (ops->status ? ops->status (self->inner, map) : 0);
 }
@@ -242,7 +243,7 @@ static void s_destroy (dt_machine_t *machine)
     rules_reader_deinit (&self->rules);
     session_disk_destroy (self);
     self->inner->ops->destroy (self->inner);
-    dtkv_store_destroy (&self->sessions);
+    session_state_destroy (&self->sessions);
     free (self);
 }
 
@@ -265,13 +266,13 @@ static const dt_machine_ops_t s_ops = {
     .destroy = s_destroy,
 };
 
-void session_machine_adopt (session_machine_t *self, dtkv_store_t *store)
+void session_machine_adopt (session_machine_t *self, session_state_t *store)
 {
-    dtkv_store_destroy (&self->sessions);
+    session_state_destroy (&self->sessions);
     self->sessions = store;
     self->term = 0;
-    self->config_index = dtkv_store_log_index (store);
-    rules_reader_note (&self->rules, store, NULL);
+    self->config_index = session_state_log_index (store);
+    rules_reader_note (&self->rules, session_state_rules (store), NULL);
 }
 
 bool session_machine_is (const dt_machine_t *machine)
@@ -286,8 +287,8 @@ const char *session_machine_name (const dt_machine_t *machine)
 
 uint64_t session_machine_index_offset (const dt_machine_t *machine)
 {
-    const dtkv_store_t *store = machine->ops == &s_ops ? s_of_const (machine)->sessions : NULL;
-    return store ? dtkv_store_applied_index (store) - dtkv_store_log_index (store) : 0;
+    const session_state_t *store = machine->ops == &s_ops ? s_of_const (machine)->sessions : NULL;
+    return store ? session_state_index (store) - session_state_log_index (store) : 0;
 }
 
 bool session_machine_tell_time (dt_machine_t *machine, uint64_t cluster_ms)
@@ -311,7 +312,7 @@ bool session_machine_tell_who (dt_machine_t *machine, uint64_t who)
         return false;
     }
     s_of (machine)->who = who;
-    rules_reader_renew (&s_of (machine)->rules, s_of (machine)->sessions);
+    rules_reader_renew (&s_of (machine)->rules, session_state_rules (s_of (machine)->sessions));
     return true;
 }
 
@@ -319,14 +320,14 @@ void session_machine_tell_level (dt_machine_t *machine, uint32_t level)
 {
     if (machine->ops == &s_ops) {
         s_of (machine)->level = level;
-        dtkv_store_tell_level (s_of (machine)->sessions, level);
+        session_state_tell_level (s_of (machine)->sessions, level);
     }
 }
 
 void session_machine_tell_sessions_max (dt_machine_t *machine, uint32_t sessions_max)
 {
     if (machine->ops == &s_ops) {
-        dtkv_store_agree_on_sessions (s_of (machine)->sessions, sessions_max);
+        session_state_tell_sessions_max (s_of (machine)->sessions, sessions_max);
     }
 }
 
@@ -335,17 +336,17 @@ uint32_t session_machine_orphans (dt_machine_t *machine, uint64_t *session_ids, 
     if (machine->ops != &s_ops) {
         return 0;
     }
-    rules_reader_renew (&s_of (machine)->rules, s_of (machine)->sessions);
-    return dtkv_store_orphans (s_of (machine)->sessions, session_ids, count_max);
+    rules_reader_renew (&s_of (machine)->rules, session_state_rules (s_of (machine)->sessions));
+    return session_state_orphans (s_of (machine)->sessions, session_ids, count_max);
 }
 
 const dt_buffer_t *session_machine_why (const dt_machine_t *machine)
 {
-    return machine->ops == &s_ops ? dtkv_store_refusal (s_of_const (machine)->sessions) : NULL;
+    return machine->ops == &s_ops ? session_state_refusal (s_of_const (machine)->sessions) : NULL;
 }
 
 dt_machine_t *session_machine_new (dt_machine_t *inner, const char *name,
-                                   const dtkv_store_options_t *options)
+                                   const session_options_t *options)
 {
     dt_assert (!inner->ops->speaks_protocol);
     dt_assert (*name);
@@ -354,10 +355,9 @@ dt_machine_t *session_machine_new (dt_machine_t *inner, const char *name,
     self->machine.ops = &s_ops;
     self->inner = inner;
     self->options = *options;
-    self->options.history_bytes_max = 0;
     self->options.command = s_command;
-    self->options.command_argument = self;
-    self->sessions = dtkv_store_new (&self->options);
+    self->options.argument = self;
+    self->sessions = session_state_new (&self->options);
     strcpy (self->name, name);
     return &self->machine;
 }

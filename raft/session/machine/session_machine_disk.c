@@ -75,7 +75,7 @@ static void s_words (const session_machine_t *self, uint64_t words[static WORDS]
     words[WORD_CLUSTER] = self->disk->identity.cluster_id;
     words[WORD_GROUP] = self->disk->identity.group_id;
     words[WORD_NODE] = self->disk->identity.node_id;
-    words[WORD_INDEX] = dtkv_store_log_index (self->sessions);
+    words[WORD_INDEX] = session_state_log_index (self->sessions);
     words[WORD_TERM] = self->term;
     words[WORD_CONFIG_INDEX] =
         dt_planted (DT_PLANTED_TOKEN_WITHOUT_CONFIG) ? 0 : self->config_index;
@@ -97,7 +97,7 @@ static uint64_t s_word (const dt_buffer_t *token, s_word_t word)
 // False while a snapshot is reading the sessions.
 static bool s_write_token (session_machine_t *self, dt_buffer_t *token)
 {
-    dtkv_snapshot_t *sessions = dtkv_snapshot_new (self->sessions);
+    session_saving_t *sessions = session_saving_new (self->sessions);
     if (!sessions) {
         return false;
     }
@@ -107,9 +107,9 @@ static bool s_write_token (session_machine_t *self, dt_buffer_t *token)
         s_write_word (token, words[i]);
     }
     for (bool done = false; !done;) {
-        dtkv_snapshot_next (sessions, PIECE_BYTES, token, &done);
+        done = session_saving_next (sessions, PIECE_BYTES, token);
     }
-    dtkv_snapshot_destroy (&sessions);
+    session_saving_destroy (&sessions);
     s_write_word (token, dt_hash64 (token->data, token->bytes, 0));
     return true;
 }
@@ -118,7 +118,7 @@ static int s_commit (dt_machine_t *machine)
 {
     session_machine_t *self = (session_machine_t *) machine;
     session_disk_t *disk = self->disk;
-    const uint64_t index = dtkv_store_log_index (self->sessions);
+    const uint64_t index = session_state_log_index (self->sessions);
     dt_buffer_t token = {0};
     if (self->is_unusable) {
         return DT_ERR_IO;
@@ -214,7 +214,7 @@ static int s_set_aside (session_machine_t *self, const char *why)
                  "kept in %s/.old; delete them when the group is healthy",
                  disk->identity.group_id, why, s_directory (disk));
     s_close (&self->machine);
-    session_machine_adopt (self, dtkv_store_new (&self->options));
+    session_machine_adopt (self, session_state_new (&self->options));
     return s_open_empty (self, machine_files_set_aside (&disk->files));
 }
 
@@ -234,12 +234,12 @@ static bool s_is_whole (const dt_buffer_t *token)
 
 static int s_load_sessions (session_machine_t *self, const dt_buffer_t *token)
 {
-    dtkv_store_t *store;
-    dtkv_restore_t *restore = dtkv_restore_new (&self->options);
-    int rc = dtkv_restore_feed (restore, token->data + HEAD_BYTES,
+    session_state_t *store;
+    session_loading_t *restore = session_loading_new (&self->options);
+    int rc = session_loading_feed (restore, token->data + HEAD_BYTES,
                                 token->bytes - HEAD_BYTES - WORD_BYTES);
-    rc = rc ? rc : dtkv_restore_finish (restore, &store);
-    dtkv_restore_destroy (&restore);
+    rc = rc ? rc : session_loading_finish (restore, &store);
+    session_loading_destroy (&restore);
     if (rc == 0) {
         session_machine_adopt (self, store);
         session_machine_tell_level (&self->machine, (uint32_t) s_word (token, WORD_LEVEL));

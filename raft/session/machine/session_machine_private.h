@@ -3,13 +3,12 @@
 #ifndef SESSION_MACHINE_PRIVATE_H
 #define SESSION_MACHINE_PRIVATE_H
 
-#include "dtkv/core/dtkv_snapshot.h"
 #include "raft/session/machine/rules_board.h"
 #include "raft/session/machine/session_machine.h"
 
 // Where a restore stands.
 typedef struct {
-    dtkv_restore_t *sessions; // owned; NULL: no restore is going on
+    session_loading_t *sessions; // owned; NULL: no restore is going on
     dt_buffer_t head;         // of the word and name that have not come completely
     int kind;                 // of the frame being read; 0: none was
     uint64_t left;            // bytes of it still to come
@@ -20,8 +19,8 @@ typedef struct session_disk session_disk_t;
 typedef struct {
     dt_machine_t machine;         // first: what raft sees
     dt_machine_t *inner;          // owned
-    dtkv_store_options_t options; // of every store made here
-    dtkv_store_t *sessions;       // owned
+    session_options_t options; // of every state made here
+    session_state_t *sessions;    // owned
     uint64_t reply_index;         // of the entry applied last
     uint64_t cluster_ms;          // the group's time, told before reads; 0: never
     uint64_t who;                 // asks the next query
@@ -34,8 +33,8 @@ typedef struct {
     char name[SESSION_MACHINE_NAME_BYTES_MAX + 1];
 } session_machine_t;
 
-// Replace the sessions. This takes the store over.
-void session_machine_adopt (session_machine_t *self, dtkv_store_t *store);
+// Replace the sessions. This takes the state over.
+void session_machine_adopt (session_machine_t *self, session_state_t *store);
 
 // Give a machine on disk an empty directory. Errors are logged.
 int session_disk_clear (session_machine_t *self);

@@ -2,7 +2,7 @@
 // kinds, in this order:
 //
 //     NAME      one              the machine's name
-//     SESSIONS  one or more      the stream of the store that keeps the sessions
+//     SESSIONS  one or more      the stream of the sessions (session_state.h)
 //     MACHINE   any number       the machine's stream
 //     END       one, no bytes
 //
@@ -34,7 +34,7 @@ enum {
 
 typedef struct {
     session_machine_t *machine;
-    dtkv_snapshot_t *sessions;    // owned; NULL once they are written
+    session_saving_t *sessions;    // owned; NULL once they are written
     bool has_begun;               // The inner machine's snapshot_end is due.
     dt_machine_snapshot_t *inner; // owned
     s_frame_t kind;               // to be written next
@@ -52,7 +52,7 @@ dt_machine_snapshot_t *session_machine_snapshot_begin (dt_machine_t *machine)
         return (dt_machine_snapshot_t *) snapshot;
     }
     snapshot->has_begun = true;
-    snapshot->sessions = dtkv_snapshot_new (self->sessions);
+    snapshot->sessions = session_saving_new (self->sessions);
     snapshot->inner = self->inner->ops->snapshot_begin (self->inner);
     dt_assert (snapshot->sessions);
     return (dt_machine_snapshot_t *) snapshot;
@@ -73,9 +73,9 @@ static bool s_read (s_snapshot_t *snapshot, size_t bytes_max)
     if (snapshot->kind == FRAME_NAME) {
         dt_buffer_append (&snapshot->held, name, strlen (name));
     } else if (snapshot->kind == FRAME_SESSIONS) {
-        dtkv_snapshot_next (snapshot->sessions, bytes_max, &snapshot->held, &end);
+        end = session_saving_next (snapshot->sessions, bytes_max, &snapshot->held);
         if (end) {
-            dtkv_snapshot_destroy (&snapshot->sessions); // Commits read them too.
+            session_saving_destroy (&snapshot->sessions); // Commits read them too.
         }
     } else if (snapshot->machine->disk && snapshot->machine->is_unusable) {
         dt_machine_fail ("it has stopped");
@@ -126,7 +126,7 @@ void session_machine_snapshot_end (dt_machine_snapshot_t **snapshot_p)
 {
     s_snapshot_t *snapshot = (s_snapshot_t *) *snapshot_p;
     *snapshot_p = NULL;
-    dtkv_snapshot_destroy (&snapshot->sessions);
+    session_saving_destroy (&snapshot->sessions);
     if (snapshot->has_begun) {
         snapshot->machine->inner->ops->snapshot_end (&snapshot->inner);
     }
@@ -138,7 +138,7 @@ void session_machine_snapshot_end (dt_machine_snapshot_t **snapshot_p)
 
 void session_restore_deinit (session_restore_t *self)
 {
-    dtkv_restore_destroy (&self->sessions);
+    session_loading_destroy (&self->sessions);
     dt_buffer_deinit (&self->head);
 }
 
@@ -146,9 +146,9 @@ int session_machine_restore_begin (dt_machine_t *machine)
 {
     session_machine_t *self = (session_machine_t *) machine;
     session_restore_t *restore = &self->restore;
-    dtkv_restore_destroy (&restore->sessions);
+    session_loading_destroy (&restore->sessions);
     dt_buffer_clear (&restore->head);
-    restore->sessions = dtkv_restore_new (&self->options);
+    restore->sessions = session_loading_new (&self->options);
     restore->kind = 0;
     restore->left = 0;
     const int rc = self->disk ? session_disk_clear (self) : 0;
@@ -216,7 +216,7 @@ static int s_restore_content (session_machine_t *self, const uint8_t **data, siz
         return s_gather (restore, restore->left, data, bytes) ? s_restore_name (self) : 0;
     }
     size_t taken = restore->left < *bytes ? (size_t) restore->left : *bytes;
-    int rc = restore->kind == FRAME_SESSIONS ? dtkv_restore_feed (restore->sessions, *data, taken)
+    int rc = restore->kind == FRAME_SESSIONS ? session_loading_feed (restore->sessions, *data, taken)
              : self->inner                   ? self->inner->ops->restore_feed (self->inner, *data, taken)
                                              : 0;
     *data += taken;
@@ -248,15 +248,15 @@ int session_machine_restore_finish (dt_machine_t *machine)
 {
     session_machine_t *self = (session_machine_t *) machine;
     session_restore_t *restore = &self->restore;
-    dtkv_store_t *store;
+    session_state_t *store;
     if (!s_has_ended (restore)) {
         return DT_ERR_CORRUPT;
     }
     int rc = self->inner->ops->restore_finish (self->inner);
     if (rc == 0) {
-        rc = dtkv_restore_finish (restore->sessions, &store);
+        rc = session_loading_finish (restore->sessions, &store);
     }
-    dtkv_restore_destroy (&restore->sessions);
+    session_loading_destroy (&restore->sessions);
     if (rc == 0) {
         session_machine_adopt (self, store);
         self->is_unusable = false;
@@ -284,7 +284,7 @@ static int s_check_finish (snapshot_check_t *base, uint64_t state_digest)
     const s_check_t *self = (s_check_t *) base;
     const session_restore_t *restore = &self->reader.restore;
     const int rc = self->rc                ? self->rc
-                   : s_has_ended (restore) ? dtkv_restore_verdict (restore->sessions)
+                   : s_has_ended (restore) ? session_loading_finish (restore->sessions, NULL)
                                            : DT_ERR_CORRUPT;
     if (rc != 0) {
         snprintf (base->why, sizeof base->why,
@@ -303,9 +303,10 @@ static bool s_check_free_some (snapshot_check_t *base)
 
 snapshot_check_t *session_machine_check_new (uint64_t seed)
 {
+    (void) seed;
     static const snapshot_check_ops_t ops = {s_check_feed, s_check_finish, s_check_free_some};
     s_check_t *self = dt_zalloc (1, sizeof *self);
     self->base.ops = &ops;
-    self->reader.restore.sessions = dtkv_restore_new_checking (seed);
+    self->reader.restore.sessions = session_loading_new (NULL);
     return &self->base;
 }

@@ -288,7 +288,7 @@ bool dtkv_crossing_wrap (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer
                          dtkv_outcome_t *outcome)
 {
     dtkv_crossing_t self = {.store = store, .holds = &store->tree.cross->holds};
-    if (entry->operation != DTKV_CROSS || store->command || !store->agreed.has_level_11 ||
+    if (entry->operation != DTKV_CROSS || !store->agreed.has_level_11 ||
         !dtkv_cross_step_read (&self.step,
                                (msgpack_slice_t){entry->payload, entry->payload_bytes})) {
         return false;

@@ -2,7 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "raft/session/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_node_record.h"
 
 static dtkv_path_t s_ancestor (dtkv_path_t path, size_t bytes)
 {

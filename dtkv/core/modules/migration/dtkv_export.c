@@ -8,7 +8,7 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "raft/session/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_node_record.h"
 #include "raft/session/dtkv_session_shared.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -10,7 +10,7 @@
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "raft/session/dtkv_helpers.h"
-#include "raft/session/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_node_record.h"
 #include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_index.h"
 #include "transport/protocol/protocol_quota.h"

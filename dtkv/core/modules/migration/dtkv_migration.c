@@ -7,10 +7,6 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_code.h"
 
-// The number of revivals shares a word with the pages of an arrival. The tools of 0.3.0 refuse a
-// further element, but accept any count of pages. Its nodes never open a group that was revived.
-enum { REVIVALS_SHIFT = 48 };
-
 enum { ELEMENTS = 20 };
 
 void dtkv_migration_deinit (dtkv_migration_t *self)
@@ -108,7 +104,7 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     msgpack_write_uint (out, departure->target);
     msgpack_write_uint (out, departure->holder);
     msgpack_write_uint (out, self->arrival.attempt);
-    msgpack_write_uint (out, self->arrival.pages | tree->revivals << REVIVALS_SHIFT);
+    msgpack_write_uint (out, self->arrival.pages | tree->revivals << DTKV_REVIVALS_SHIFT);
     msgpack_write_uint (out, self->arrival.source);
     msgpack_write_bool (out, self->arrival.is_complete);
     s_write_bytes (out, &departure->path);
@@ -180,8 +176,8 @@ bool dtkv_migration_read (dtkv_tree_t *tree, msgpack_slice_t encoded)
     departure->holder = s_read_32 (&cursor, UINT32_MAX);
     self->arrival.attempt = msgpack_cursor_uint (&cursor);
     const uint64_t counts = msgpack_cursor_uint (&cursor);
-    tree->revivals = counts >> REVIVALS_SHIFT;
-    self->arrival.pages = counts - (tree->revivals << REVIVALS_SHIFT);
+    tree->revivals = counts >> DTKV_REVIVALS_SHIFT;
+    self->arrival.pages = counts - (tree->revivals << DTKV_REVIVALS_SHIFT);
     self->arrival.source = s_read_32 (&cursor, UINT32_MAX);
     self->arrival.is_complete = msgpack_cursor_bool (&cursor);
     s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, &departure->path);

@@ -8,7 +8,6 @@
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/migration/dtkv_export.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "dtkv/core/ops/dtkv_definitions.h"
 #include "raft/session/dtkv_helpers.h"
 
 static void s_init (dtkv_store_t *store, const dtkv_store_options_t *options)
@@ -71,7 +70,7 @@ static void s_next_deadline (const dtkv_store_t *store, uint64_t *due_ms)
 
 static bool s_apply (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *body, int *code)
 {
-    if (entry->operation != DTKV_STEP || store->command || !dtkv_has_tree) {
+    if (entry->operation != DTKV_STEP) {
         return false;
     }
     *code = dtkv_migrate_step (dtkv_store_mover (store), entry, body);

@@ -48,7 +48,7 @@ uint32_t dtkv_store_quotas_near (const dtkv_store_t *self)
 
 static bool s_apply (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *body, int *code)
 {
-    if (entry->operation != DTKV_REMOTE_SET || store->command || !store->agreed.quotas) {
+    if (entry->operation != DTKV_REMOTE_SET || !store->agreed.quotas) {
         return false;
     }
     const msgpack_slice_t payload = {entry->payload, entry->payload_bytes};

@@ -100,7 +100,7 @@ void dtkv_member_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 void dtkv_member_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->items_max = dtkv_decoder_page (decoder, LISTED_MAX);
-    dtkv_decoder_after (decoder, request);
+    dtkv_decoder_after (decoder, &request->after);
 }
 
 int dtkv_member_list (const dtkv_view_t *view, const dtkv_request_t *request, const char *directory,

@@ -44,7 +44,7 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     dtkv_require (&decoder->cursor, request->versions.mode % MODE_LOST <=
                                         (request->versions.index > 0 ? MODE_MERGE : 0));
     request->bytes_max = decoder->limits->list_bytes_max;
-    dtkv_decoder_after (decoder, request);
+    dtkv_decoder_after (decoder, &request->after);
     request->versions.parts = dtkv_decoder_optional (decoder, PROTOCOL_PARTS_PAGE);
     request->versions.moment.kind = dtkv_decoder_optional (decoder, PROTOCOL_MOMENT_AMBIGUOUS);
     request->versions.moment.least = dtkv_decoder_optional (decoder, INT64_MAX);

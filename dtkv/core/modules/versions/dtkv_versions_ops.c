@@ -313,7 +313,7 @@ int dtkv_versions_list (const dtkv_view_t *view, const dtkv_request_t *request, 
 void dtkv_versions_decode_cursor (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->versions.index = dtkv_decoder_optional (decoder, UINT64_MAX);
-    dtkv_decoder_after (decoder, request);
+    dtkv_decoder_after (decoder, &request->after);
     request->versions.parts = s_decode_added (decoder);
 }
 
