@@ -104,10 +104,12 @@ def collect(root: Path, pages: Path) -> list[Any]:
         {"C": "dtkv/client/MANUAL.md"},
         {"Python": ["dtkv/client/python/README.md"]},
         {"JavaScript": ["dtkv/client/js/README.md"]},
+        {"Go": ["dtkv/client/go/README.md"]},
+        {"Java": ["dtkv/client/java/README.md"]},
     ]
     further: list[Any] = [
         {"Checked models": ["tests/model/README.md"]},
-        {"Design decisions": ["docs/adr/README.md"]},
+        {"Design notes": book(root, "docs/design/README.md", "docs/design")},
     ]
     return [
         {"Start": ["README.md", *book(root, "docs/README.md", "docs/start"), "CHANGELOG.md"]},
