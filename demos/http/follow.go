@@ -1,4 +1,4 @@
-// Follow prints a subtree as JSON, and prints it again whenever it changes. See README.md.
+// Follow prints a subtree as JSON, and prints it again whenever it changes. See demos/README.md.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// A small shop on the simple ZeroMQ interface, with jzmq or JeroMQ, and Gson. See README.md.
+// A small shop on the simple ZeroMQ interface, with jzmq or JeroMQ, and Gson. See demos/README.md.
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 

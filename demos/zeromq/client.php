@@ -1,5 +1,5 @@
 <?php
-// A small shop on the simple ZeroMQ interface, with php-zmq and JSON. See README.md.
+// A small shop on the simple ZeroMQ interface, with php-zmq and JSON. See demos/README.md.
 
 declare(strict_types=1);
 

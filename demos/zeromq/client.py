@@ -1,4 +1,4 @@
-"""A small shop on the simple ZeroMQ interface, with pyzmq and JSON. See README.md."""
+"""A small shop on the simple ZeroMQ interface, with pyzmq and JSON. See demos/README.md."""
 
 import contextlib
 import itertools

@@ -1,4 +1,4 @@
-# A small shop on the simple ZeroMQ interface, with ffi-rzmq and msgpack. See README.md.
+# A small shop on the simple ZeroMQ interface, with ffi-rzmq and msgpack. See demos/README.md.
 
 require 'ffi-rzmq'
 require 'msgpack'

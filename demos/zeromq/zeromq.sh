@@ -33,7 +33,7 @@ while read -r line; do
     *) echo "   $line" ;;
     esac
 done < "$place/output"
-wait "${pids[0]}" || fail "the client has failed; demos/zeromq/README.md lists the packages that it needs"
+wait "${pids[0]}" || fail "the client has failed; demos/README.md lists the packages that it needs"
 unset 'pids[0]'
 
 say "What the other nodes have"

@@ -49,7 +49,7 @@ typedef struct {
     uint32_t rejoin_step; // As in cluster_actor_options_t.
 } reconciler_port_t;
 
-// Assert that an edit has changed the plans only as README.md allows. It judges the change and not
+// Assert that an edit has changed the plans only as dtkv/README.md allows. It judges the change and not
 // the catalog, which may come from another version.
 void reconciler_plans_check_edit (const cluster_catalog_t *view, const cluster_catalog_t *draft);
 

@@ -56,7 +56,7 @@ typedef struct {
     // The stream has ended, and its digest is compared next. Returns 0 or DT_ERR_CORRUPT.
     int (*end_load) (const dtkv_loading_t *loading);
 
-    // --- Moves (migration/README.md). What a module keeps for the paths of the tree's hidden subtree is
+    // --- Moves (dtkv/core/README.md). What a module keeps for the paths of the tree's hidden subtree is
     // hidden too: it is in digests and snapshots, but nothing reads it or lets it expire.
 
     // On the source's leader, for each page, in DTKV_SAVING_ORDER. Append records about the subtree while
