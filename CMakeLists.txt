@@ -74,7 +74,7 @@ endif ()
 if ("dtkv" IN_LIST DT_FOLDERS)
     add_subdirectory (demos)
     add_subdirectory (tests/bench)
-    # abidiff needs the types of the exported functions. The tests share these objects with the release (ADR 0122).
+    # abidiff needs the types of the exported functions. The tests share these objects with the release (docs/design/build.md).
     set_property (TARGET dt_client_objects dt_node_objects dongting_engine dongting_node APPEND PROPERTY COMPILE_OPTIONS -g2)
     if (DT_QUICK_BUILD)
         set_property (TARGET dtctl dt_ctl dt_template APPEND PROPERTY COMPILE_OPTIONS -Og)

@@ -1,7 +1,7 @@
 // dt_code_table - every result code and every reason, with all that programs know about them.
 //
 // This file is only data, and scripts read it too. Each program expands the columns that it needs.
-// Numbers are part of the protocol, and are never used again (ADR 0075).
+// Numbers are part of the protocol, and are never used again (docs/design/store.md).
 //
 // A code is X (NAME, number, "text", exit, status, etcd, retry, "advice"):
 //   exit    dtctl's exit code, a DTCTL_EXIT_*.

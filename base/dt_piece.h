@@ -1,4 +1,4 @@
-// dt_piece - how much a bulk transfer sends or asks for in one round trip (ADR 0162).
+// dt_piece - how much a bulk transfer sends or asks for in one round trip (docs/design/network.md).
 //
 // A piece should take about half a second. That is long beside a round trip, and short beside the
 // timeouts. Pure: the caller measures the time.

@@ -1,4 +1,4 @@
-// dt_rejoin - the ids of nodes that have rejoined after losing their disks (ADR 0132).
+// dt_rejoin - the ids of nodes that have rejoined after losing their disks (docs/design/cluster.md).
 
 #ifndef DT_REJOIN_H
 #define DT_REJOIN_H

@@ -1,5 +1,5 @@
 # With DT_INLINE_REQUEST_PATH, dtd is linked with the files that every put and get passes through optimised as one
-# unit (ADR 0111). A file that is missing here costs only speed. scripts/bench-instructions shows the effect.
+# unit (docs/design/build.md). A file that is missing here costs only speed. scripts/bench-instructions shows the effect.
 
 file (GLOB module_rows RELATIVE ${PROJECT_SOURCE_DIR} dtkv/core/modules/*/*_module.c)
 set (request_path

@@ -80,7 +80,7 @@ use_ccache () {
         # Let checkouts in different directories share their results, so that a fresh clone compiles only what differs.
         export CCACHE_BASEDIR=${CCACHE_BASEDIR-${root:?}}
         [ -n "${CCACHE_HASHDIR-}" ] || export CCACHE_NOHASHDIR=1
-        # The tests take the product's objects from scripts/start, whose flags differ only in this one (ADR 0122).
+        # The tests take the product's objects from scripts/start, whose flags differ only in this one (docs/design/build.md).
         export CCACHE_IGNOREOPTIONS=-Werror
     fi
 }

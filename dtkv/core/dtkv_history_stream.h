@@ -1,7 +1,7 @@
 // dtkv_history_stream - a store's history as streams of bytes, and back, so that it survives a restart.
 //
 // A stream has the changes of the entries between two indexes. A node saves one with each snapshot, and
-// each stream continues where the one before it ended (ADR 0054). Unlike a snapshot, a stream belongs to
+// each stream continues where the one before it ended (docs/design/history.md). Unlike a snapshot, a stream belongs to
 // one replica. It has no checksum: whoever stores it must detect damage, and must know that it comes from
 // the same log as the store. The format is described at the top of dtkv_history_stream.c.
 

@@ -1,4 +1,4 @@
-// dtkv_long_read - runs a transaction that only reads, and suspends it if it takes long (ADR 0042).
+// dtkv_long_read - runs a transaction that only reads, and suspends it if it takes long (docs/design/threads.md).
 //
 // When it is resumed, it looks through the history for changes to what it reads. If there are none, all
 // that it has read so far is still true, so its answer is that of the state in which it finishes.

@@ -1,4 +1,4 @@
-// What the first entry of a revival or after a restore does to the store (ADR 0067, 0068).
+// What the first entry of a revival or after a restore does to the store (docs/design/backups.md).
 //
 // The lost replicas may have gone on for any time, and nobody knows which indexes they gave out. The
 // index therefore leaps. Tokens, versions and the ids of sessions and topics are all indexes.

@@ -31,7 +31,8 @@ static void s_note_sender (dtkv_store_t *self, dtkv_session_t *session)
 static int s_open (dtkv_store_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms)
 {
     const dtkv_permit_t permit = dtkv_store_permit (self, &self->access, self->who);
-    const session_opening_t opening = {id, index, ttl_ms, self->cluster_time_ms, self->tree.has_shares};
+    const session_opening_t opening = {id, index, ttl_ms, self->cluster_time_ms,
+                                       self->tree.has_shares};
     const int code = session_ops_open (&self->sessions, &permit, &opening);
     if (!code) {
         s_note_sender (self, self->sessions.last);

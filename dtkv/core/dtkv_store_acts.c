@@ -136,7 +136,8 @@ static void s_find_closed_session (s_finding_t *self)
         return;
     }
     dt_assert (applied->who); // while rules are in force, every entry is applied for a principal
-    if (closing->principal == applied->who->number || dtkv_principal_is_shared (closing->principal)) {
+    if (closing->principal == applied->who->number ||
+        dtkv_principal_is_shared (closing->principal)) {
         return;
     }
     const dtkv_principal_t *owner = dtkv_access_numbered (applied->access, closing->principal);
@@ -205,8 +206,7 @@ static void s_tell_act (const dtkv_store_t *store, const dtkv_recorder_t *record
         outcome->code < 0 || outcome->code == DTKV_MOVED) { // The mounted group records it.
         return;
     }
-    s_finding_t finding = {
-        store, applied, dtkv_act_is_done ((uint32_t) outcome->code), false, {0}};
+    s_finding_t finding = {store, applied, dtkv_act_is_done ((uint32_t) outcome->code), false, {0}};
     if (protocol_is_of_sessions (entry->operation)) {
         s_find_closed_session (&finding);
     } else if (store) {
@@ -226,7 +226,8 @@ static void s_tell_act (const dtkv_store_t *store, const dtkv_recorder_t *record
 
 void dtkv_store_tell_act (const dtkv_store_t *self, const session_applied_t *applied)
 {
-    s_tell_act (self, &(dtkv_recorder_t){self->tree.audit, self->on_act, self->act_argument}, applied);
+    s_tell_act (self, &(dtkv_recorder_t){self->tree.audit, self->on_act, self->act_argument},
+                applied);
 }
 
 void dtkv_recorder_tell (const dtkv_recorder_t *self, const session_applied_t *applied)

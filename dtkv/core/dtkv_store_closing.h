@@ -1,4 +1,4 @@
-// dtkv_store_closing - who may close a shared session, whose keys may be in several groups (ADR 0095).
+// dtkv_store_closing - who may close a shared session, whose keys may be in several groups (docs/design/sharding.md).
 //
 // If the principal may not write all that is mounted below the home, the home refuses session_close with
 // an obstacle. The node then has the groups check their guests, and sends the close again in a step.

@@ -15,8 +15,9 @@ static uint64_t s_erasures (const dtkv_tree_t *tree)
 
 static uint64_t s_beside_nodes (const dtkv_store_t *self)
 {
-    return dtkv_digest_agreed (&self->agreed) + dt_hash_mix (self->tree.forgotten) + s_erasures (&self->tree) +
-           3 * dt_hash_mix (self->tree.spared) + DTKV_SUM (DTKV_ENTRY_ORDER, digest, self);
+    return dtkv_digest_agreed (&self->agreed) + dt_hash_mix (self->tree.forgotten) +
+           s_erasures (&self->tree) + 3 * dt_hash_mix (self->tree.spared) +
+           DTKV_SUM (DTKV_ENTRY_ORDER, digest, self);
 }
 
 // What nodes and sessions owe is no part of the state, so asking does not change it.

@@ -3,8 +3,8 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "raft/session/dtkv_internal.h"
 #include "dtkv/core/tree/dtkv_past.h"
+#include "raft/session/dtkv_internal.h"
 
 enum {
     PACE_MS = 1000,    // the history is to reach back so far

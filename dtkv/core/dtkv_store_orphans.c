@@ -22,5 +22,6 @@ uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, ui
         dtkv_tree_find (&self->tree, (const uint8_t *) DTKV_ACCESS_PATH, strlen (DTKV_ACCESS_PATH));
     const session_view_t view = {&self->sessions, &self->access, self->cluster_time_ms,
                                  s_may_have_keys, self};
-    return top ? session_ops_orphans (&view, self->newer, top->create_index, session_ids, count_max) : 0;
+    return top ? session_ops_orphans (&view, self->newer, top->create_index, session_ids, count_max)
+               : 0;
 }

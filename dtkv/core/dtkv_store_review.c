@@ -1,4 +1,4 @@
-// dtkv_store_review - ends what principals may no longer do, at the end of an entry (ADR 0086).
+// dtkv_store_review - ends what principals may no longer do, at the end of an entry (docs/design/access.md).
 
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/ops/dtkv_review.h"

@@ -1,4 +1,4 @@
-// dtkv_store_sessions - what a store does so that sessions are valid in every group (ADR 0095).
+// dtkv_store_sessions - what a store does so that sessions are valid in every group (docs/design/sharding.md).
 
 #ifndef DTKV_STORE_SESSIONS_H
 #define DTKV_STORE_SESSIONS_H

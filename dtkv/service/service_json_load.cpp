@@ -1,5 +1,5 @@
 // simdjson reads a body about ten times as fast as jansson. It cannot say where an error is, so jansson gets
-// every text that simdjson refuses, or on which the two might disagree (ADR 0078).
+// every text that simdjson refuses, or on which the two might disagree (docs/design/network.md).
 
 #include <simdjson.h>
 

@@ -1,5 +1,5 @@
 // txn_marker - a numbered marker: the temporary key that lets a client's writes take effect at most
-// once, and in its order (ADR 0163). This only builds transactions and reads values.
+// once, and in its order (docs/design/clients.md). This only builds transactions and reads values.
 //
 // The marker holds the client's last sequence number, a digest of that request, and its outcome.
 // The number comes first and is padded, so the store compares numbers by comparing values.

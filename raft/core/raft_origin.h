@@ -2,7 +2,7 @@
 //
 // A log begins either empty, when a group is founded, or with a backup. A restore raises the index by
 // at least RAFT_RESTORE_STEP, in every release. So the indexes alone show that one log was restored and
-// another was not, whichever version the other node runs (ADR 0067).
+// another was not, whichever version the other node runs (docs/design/backups.md).
 
 #ifndef RAFT_ORIGIN_H
 #define RAFT_ORIGIN_H

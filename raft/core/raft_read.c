@@ -6,7 +6,7 @@
 // its own term is committed [RAFT-11]. The only voter needs neither lease nor round: nobody else
 // can have committed anything.
 //
-// The read before a backup also waits for an entry that has the group's present time (ADR 0065).
+// The read before a backup also waits for an entry that has the group's present time (docs/design/raft.md).
 
 #include <stdlib.h>
 

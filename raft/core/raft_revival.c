@@ -1,4 +1,4 @@
-// Revival: one replica takes over a group that has lost its quorum (ADR 0068).
+// Revival: one replica takes over a group that has lost its quorum (docs/design/backups.md).
 //
 // The high bits of a term count the revivals (raft_types.h). A replica never handles a message of an
 // earlier revival, so the lost nodes cannot depose the revived group, however high their terms are.

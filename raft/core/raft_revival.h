@@ -1,7 +1,7 @@
 // raft_revival - how a group that has lost its quorum goes on from the replicas that are left. Pure.
 //
 // A coordinator looks at every replica that it can reach, and makes a plan from their answers. It then
-// invites the replicas that can follow the best one, and tells that one to lead (ADR 0068).
+// invites the replicas that can follow the best one, and tells that one to lead (docs/design/backups.md).
 
 #ifndef RAFT_REVIVAL_H
 #define RAFT_REVIVAL_H

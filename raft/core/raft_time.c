@@ -15,7 +15,7 @@
 // (the leader may be gone); a heartbeat is all that a change of leaders loses.
 //
 // A process that starts has heard nothing. Its host gives it the time that the last process knew
-// (ADR 0065), and voters tell it theirs. These times, too, count only with the same last entry.
+// (docs/design/raft.md), and voters tell it theirs. These times, too, count only with the same last entry.
 
 #include "base/dt_hash.h"
 #include "base/dt_planted.h"

@@ -1,4 +1,4 @@
-// node_permit - the file that lets a node without data create its cluster, once (ADR 0165).
+// node_permit - the file that lets a node without data create its cluster, once (docs/design/cluster.md).
 //
 // `dtd --create` writes it into the empty data directory, and the first start deletes it. It names its
 // own inode and time of birth, so a copy is not a permit. The directory gets its id only at that start.

@@ -3,11 +3,11 @@
 #ifndef NODE_RULES_H
 #define NODE_RULES_H
 
-#include "raft/session/machine/rules_board.h"
 #include "raft/engine/node_groups.h"
 #include "raft/engine/node_ports.h"
 #include "raft/engine/node_shares.h"
 #include "raft/node/raft_node.h"
+#include "raft/session/machine/rules_board.h"
 
 typedef struct {
     rules_board_t *board;

@@ -4,9 +4,9 @@
 #ifndef NODE_SHARES_H
 #define NODE_SHARES_H
 
+#include "raft/engine/node_memory.h"
 #include "raft/machine/dtkv_watch_pool.h"
 #include "raft/session/machine/rules_board.h"
-#include "raft/engine/node_memory.h"
 #include "transport/client_accounts.h"
 #include "transport/net/net_common.h"
 

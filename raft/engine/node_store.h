@@ -1,5 +1,5 @@
 // node_store - what a node has only together with the store: trees, the cluster's catalog, the services
-// that span groups, and the audit log (ADR 0123).
+// that span groups, and the audit log (docs/design/engine.md).
 //
 // There are two implementations, and a library links one: dtkv/server/store for libdongting-node and
 // dtd, and raft/engine/alone for libdongting-engine. Each also defines node_machine_talk and node_restore.

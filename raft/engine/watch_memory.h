@@ -13,8 +13,8 @@
 
 #include <stdint.h>
 
-#include "raft/machine/dtkv_watch_pool.h"
 #include "raft/group/raft_memory.h"
+#include "raft/machine/dtkv_watch_pool.h"
 
 enum { WATCH_MEMORY_SMALL_BYTES = 64 * 1024 };
 

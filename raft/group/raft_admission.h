@@ -1,5 +1,5 @@
 // raft_admission - lets the program around the node refuse clients' writes before they reach the log,
-// for reasons that lie outside of the group (ADR 0089).
+// for reasons that lie outside of the group (docs/design/access.md).
 
 #ifndef RAFT_ADMISSION_H
 #define RAFT_ADMISSION_H

@@ -1,4 +1,4 @@
-// raft_clocks - the time of day that a replica goes by (ADR 0131). Pure.
+// raft_clocks - the time of day that a replica goes by (docs/design/raft.md). Pure.
 //
 // That time advances with the monotonic clock, and jumps only as far as the wall clocks of most voters have
 // jumped. While it agrees with the node's own wall clock, it is that clock.

@@ -1,4 +1,4 @@
-// An erasure: the machine asks that nothing of its earlier states stay in this node's files (ADR 0168).
+// An erasure: the machine asks that nothing of its earlier states stay in this node's files (docs/design/history.md).
 //
 // 1. The log writer goes on in a fresh file, and names the last entry in the old ones.
 // 2. The snapshot actor deletes the snapshots before that entry, now or once it has a later one.

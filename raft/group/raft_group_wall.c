@@ -1,4 +1,4 @@
-// The replicas of a group tell each other their wall clocks, for raft_clocks.h (ADR 0131).
+// The replicas of a group tell each other their wall clocks, for raft_clocks.h (docs/design/raft.md).
 //
 //     [ wall-ms, purpose, confirmed-ms, asked-ms ]
 //

@@ -199,7 +199,8 @@ void raft_keeper_answer_seed (raft_keeper_t *self, const peer_call_t *asked)
         msgpack_write_bool (&answer->base.head, is_taken);
         s_write_members (self, &answer->base.head);
     } else {
-        msgpack_write_nil (&answer->base.head); // The other founders wait for this (ADR 0132).
+        msgpack_write_nil (
+            &answer->base.head); // The other founders wait for this (docs/design/cluster.md).
     }
     actor_answer (self->actor, self->peers, &answer->base.message);
 }

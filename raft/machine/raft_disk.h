@@ -1,4 +1,4 @@
-// raft_disk - what a machine's actor asks of a machine that keeps its state in files (ADR 0164).
+// raft_disk - what a machine's actor asks of a machine that keeps its state in files (docs/design/engine.md).
 
 #ifndef RAFT_DISK_H
 #define RAFT_DISK_H

@@ -1,4 +1,4 @@
-// raft_history - how a state machine keeps its history of changes across restarts (ADR 0054).
+// raft_history - how a state machine keeps its history of changes across restarts (docs/design/history.md).
 //
 // The history belongs to one replica, and nothing depends on it: a snapshot is complete without it. With
 // each snapshot, the snapshot actor saves the changes since the previous one, as bytes that only the

@@ -1,5 +1,5 @@
 // raft_machine_takes - remembers the connection of each take, and has the take ended when its worker is gone
-// (ADR 0101).
+// (docs/design/topics.md).
 //
 // Only the leader receives takes, so only it knows connections. What it knows decides which entries it
 // proposes, and never what an entry does.

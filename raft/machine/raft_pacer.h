@@ -1,4 +1,4 @@
-// raft_pacer - lets a state machine interrupt one long request (ADR 0042).
+// raft_pacer - lets a state machine interrupt one long request (docs/design/threads.md).
 //
 // The machine charges its work to the pacer while it goes, as an estimate that depends only on the
 // keys and bytes that it has visited. The host looks at the clock now and then. When the slice is

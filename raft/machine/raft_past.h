@@ -1,4 +1,4 @@
-// raft_past - how a state machine answers queries about a past that it no longer has in memory (ADR 0167).
+// raft_past - how a state machine answers queries about a past that it no longer has in memory (docs/design/history.md).
 //
 // The machine refuses such a query, and its actor then makes a replay: a second machine of the same kind,
 // which loads an old snapshot and applies the log up to the present. Once the two have the same digest,

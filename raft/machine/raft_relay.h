@@ -1,4 +1,4 @@
-// raft_relay - lets a service of the node take over requests that one group cannot answer alone (ADR 0092).
+// raft_relay - lets a service of the node take over requests that one group cannot answer alone (docs/design/sharding.md).
 
 #ifndef RAFT_RELAY_H
 #define RAFT_RELAY_H
@@ -14,7 +14,7 @@ typedef enum {
     RAFT_OBSTACLE_SPANS, // The request needs other groups too.
     RAFT_OBSTACLE_HELD,  // It has to wait for a request that does.
     // The group has answered, with any code, but a session of the request reaches into other groups.
-    // This counts only for a request with `names_sessions` (ADR 0095).
+    // This counts only for a request with `names_sessions` (docs/design/sharding.md).
     RAFT_OBSTACLE_SESSION,
     RAFT_OBSTACLE_FIGURES, // The refusal rests on figures about other groups, which may be old.
 } raft_obstacle_t;

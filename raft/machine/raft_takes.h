@@ -1,4 +1,4 @@
-// raft_takes - what a machine's actor and its machine say about takes whose connections have closed (ADR 0101).
+// raft_takes - what a machine's actor and its machine say about takes whose connections have closed (docs/design/topics.md).
 
 #ifndef RAFT_TAKES_H
 #define RAFT_TAKES_H

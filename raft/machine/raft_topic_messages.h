@@ -20,7 +20,7 @@ typedef struct {
 
 enum { RAFT_TAKEN_ELEMENTS = 7 }; // Of the reply to a take, without a page.
 
-// The reply to a take, which leaves with its job's message if that is at hand (ADR 0108).
+// The reply to a take, which leaves with its job's message if that is at hand (docs/design/topics.md).
 typedef struct {
     int64_t work_ns; // How long its entry took to apply.
     size_t bytes;    // 0 in any other read.

@@ -1,5 +1,5 @@
 // raft_watch_actor - the actor that serves the streams of a lane's groups: registrations, windows
-// and fan-out (docs/adr/0040-the-watch-actor.md).
+// and fan-out (docs/design/history.md).
 //
 // Wiring only; the rules are in each machine's watcher (raft_feed.h). The actor knows a group only
 // while that group has streams. Groups take turns, in slices of about a millisecond.

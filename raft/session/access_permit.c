@@ -83,7 +83,9 @@ int dtkv_permit_path (const dtkv_permit_t *self, uint32_t rights, const uint8_t 
 
 int dtkv_permit_anything (const dtkv_permit_t *self)
 {
-    return dtkv_access_may_anything (self->who) ? 0 : dtkv_permit_deny (self, PROTOCOL_RIGHT_LIST, NULL, 0);
+    return dtkv_access_may_anything (self->who)
+               ? 0
+               : dtkv_permit_deny (self, PROTOCOL_RIGHT_LIST, NULL, 0);
 }
 
 static void s_find_backup (void *is_found, const dtkv_grant_t *grant)

@@ -245,7 +245,8 @@ void dtkv_access_put_stored (dtkv_access_editor_t *self, dtkv_rule_t rule, msgpa
     dtkv_access_line_t line;
     dtkv_access_text_t text = {.left = rule.text, .of_copy = true};
     if (rule.kind == DTKV_RULE_PRINCIPAL && self->reading.of_copy &&
-        dtkv_access_text_next (&text, self->reading.limits, &line) && line.kind == DTKV_ACCESS_NUMBER) {
+        dtkv_access_text_next (&text, self->reading.limits, &line) &&
+        line.kind == DTKV_ACCESS_NUMBER) {
         rule.number = line.number;
         rule.text = text.left;
     }

@@ -6,7 +6,7 @@
 // part of digests or snapshots. What cannot be read there grants nothing.
 //
 // A change costs time in proportion to the values that changed. A copy shares the index's memory,
-// never changes with it, and may go to another thread (ADR 0084).
+// never changes with it, and may go to another thread (docs/design/access.md).
 //
 // A principal is known by the create index of his node, which nobody else ever gets.
 

@@ -11,7 +11,7 @@
 // The verbs are list (names and what is known of nodes), read (values too, and their history),
 // watch (the same while it changes), write, lock, all (of these), admin (whatever there is), and
 // operate, which is about nodes and groups and has no path. Each has what stands before it in
-// `list, read, watch`. The narrow verbs publish and create (ADR 0085) allow parts of write and admin.
+// `list, read, watch`. The narrow verbs publish and create (docs/design/access.md) allow parts of write and admin.
 //
 // Empty lines say nothing. Whoever puts another line there is told which one it is.
 

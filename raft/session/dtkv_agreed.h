@@ -23,18 +23,18 @@ typedef struct {
     // tree's snapshot nor the digest, so that the programs of 0.2.0 can still read the tree. After a
     // restore it comes from the configuration that the snapshot file carries.
     bool reply_shares;
-    // The group's level allows removals of any size (ADR 0041). It is kept like `reply_shares`.
+    // The group's level allows removals of any size (docs/design/store.md). It is kept like `reply_shares`.
     bool large_removals;
-    // The group's level has timers for a time of day (ADR 0065). It is kept in the same way.
+    // The group's level has timers for a time of day (docs/design/raft.md). It is kept in the same way.
     bool wall_timers;
     // The group has feature level 11, with all that base/dt_level.h lists. It is kept in the same way.
     bool has_level_11;
     // The group's level has void sessions (dtkv_void.h). It is kept in the same way.
     bool voids_sessions;
-    // The group's level has the two changes of ADR 0117. They are kept in the same way.
+    // The group's level has the two changes of docs/design/store.md. They are kept in the same way.
     bool splices_types;
     bool carries_marks;
-    // The same for the changes to timers (ADR 0102) and to the rates of keys (ADR 0103).
+    // The same for the changes to timers (docs/design/topics.md) and to the rates of keys (docs/design/topics.md).
     bool has_timer_turns;
     bool has_many_rates;
     // The group has feature level 13. It is kept in the same way.
@@ -53,9 +53,11 @@ static inline void dtkv_agreed_limit (const dtkv_agreed_t *self, const dtkv_limi
                                       uint32_t node_sessions_max, dtkv_limits_t *limits)
 {
     limits->key_bytes_max = self->key_bytes_max ? self->key_bytes_max : usual->key_bytes_max;
-    limits->value_bytes_max = self->value_bytes_max ? self->value_bytes_max : usual->value_bytes_max;
+    limits->value_bytes_max =
+        self->value_bytes_max ? self->value_bytes_max : usual->value_bytes_max;
     limits->depth_max = self->depth_max ? self->depth_max : usual->depth_max;
-    limits->batch_items_max = self->batch_items_max ? self->batch_items_max : usual->batch_items_max;
+    limits->batch_items_max =
+        self->batch_items_max ? self->batch_items_max : usual->batch_items_max;
     limits->sessions_max = self->sessions_max                         ? self->sessions_max
                            : node_sessions_max && !self->has_level_13 ? node_sessions_max
                                                                       : usual->sessions_max;

@@ -5,9 +5,9 @@
 
 #include <stdbool.h>
 
+#include "raft/machine/dt_machine.h"
 #include "raft/session/dtkv_agreed.h"
 #include "raft/session/dtkv_limits.h"
-#include "raft/machine/dt_machine.h"
 #include "transport/protocol/protocol_hello.h"
 
 // What the members agreed on by an entry of the type CONFIG. False: nothing can be read there, and

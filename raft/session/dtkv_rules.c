@@ -377,8 +377,8 @@ static bool s_is_news (const dtkv_rules_t *copy, const dtkv_access_t *access)
            (access->source_index == copy->index && access->is_partial);
 }
 
-int dtkv_rules_take (const dtkv_rules_target_t *target, const dtkv_access_t *access, const void *rules,
-                     size_t bytes)
+int dtkv_rules_take (const dtkv_rules_target_t *target, const dtkv_access_t *access,
+                     const void *rules, size_t bytes)
 {
     dtkv_rules_t copy;
     bool own = access->in_force && access->source == 0;

@@ -90,11 +90,13 @@ int dtkv_rules_take (const dtkv_rules_target_t *target, const dtkv_access_t *acc
 
 // The rules in a group's state, as the node sees them. The pointers last as long as that state.
 typedef struct {
-    const dtkv_access_t *own;    // Writes are judged by these.
-    const dtkv_access_t **newer; // Where the node puts its own, to judge reads. NULL there: by `own`.
+    const dtkv_access_t *own; // Writes are judged by these.
+    const dtkv_access_t *
+        *newer; // Where the node puts its own, to judge reads. NULL there: by `own`.
     const dtkv_limits_t *limits; // With which `own` was read.
     uint64_t log_index;          // Of the last entry.
-    uint64_t offset; // What editions add to positions in the log, so that a revival's are the latest.
+    uint64_t
+        offset; // What editions add to positions in the log, so that a revival's are the latest.
 } dtkv_rules_state_t;
 
 #endif // DTKV_RULES_H

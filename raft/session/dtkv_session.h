@@ -44,7 +44,7 @@ typedef struct {
 // Smaller client ids were probably chosen by a person, and are not taken to be unique.
 #define DTKV_CLIENT_ID_MIN (UINT64_C (1) << 32)
 
-// Whose a session is, beyond its principal. It is recorded only where guests need it (ADR 0095).
+// Whose a session is, beyond its principal. It is recorded only where guests need it (docs/design/sharding.md).
 typedef struct {
     uint64_t client_id;   // 0 if it is not known yet; 1 if the client sends none.
     uint64_t home_id;     // In a guest, the id of the session that it represents,

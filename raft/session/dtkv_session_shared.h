@@ -1,9 +1,9 @@
-// dtkv_session_shared - sessions that every principal may use, like etcd's leases (ADR 0058).
+// dtkv_session_shared - sessions that every principal may use, like etcd's leases (docs/design/etcd.md).
 //
 // They exist only under access rules, and have client-chosen ids. Every principal that has some
 // permission may renew one, describe it and attach keys to it. No write runs under a shared session, so
 // it keeps no replies and holds no locks. Shared sessions have a pool of their own, so they cannot use
-// up the sessions that writes need. Each is charged to its holder (ADR 0082).
+// up the sessions that writes need. Each is charged to its holder (docs/design/access.md).
 
 #ifndef DTKV_SESSION_SHARED_H
 #define DTKV_SESSION_SHARED_H

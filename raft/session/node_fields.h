@@ -9,9 +9,10 @@ enum {
     DTKV_NODE_DIRECTORY = 1,
     DTKV_NODE_LOCK = 2,
     DTKV_NODE_TEMPORARY = 4,
-    DTKV_NODE_MOUNT = 8, // a value that says where the subtree lives (dtkv_mounts.h)
+    DTKV_NODE_MOUNT = 8,     // a value that says where the subtree lives (dtkv_mounts.h)
     DTKV_NODE_ATTACHED = 16, // a temporary value that others than its owner may change, too
-    DTKV_NODE_TOPIC = 32, // A topic, a node inside one, or a count of partitions (dtkv_topic_nodes.h).
+    DTKV_NODE_TOPIC =
+        32, // A topic, a node inside one, or a count of partitions (dtkv_topic_nodes.h).
 };
 
 // How long a node lives. All 0: for ever.
@@ -24,7 +25,7 @@ typedef struct {
 
 // The fixed part of a node's record.
 typedef struct {
-    bool sound; // the bytes that hold nothing are 0
+    bool sound;          // the bytes that hold nothing are 0
     bool is_wall_marked; // They hold the mark of dtkv_record_mark_wall instead.
     uint8_t flags;
     uint16_t depth; // 0: the root

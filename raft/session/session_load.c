@@ -82,8 +82,8 @@ static int64_t s_take_reply (session_load_t *self, const uint8_t *data, size_t b
     if (reply.bytes == 1 && body[0] == 0xc0) {
         return DT_ERR_CORRUPT; // nil is written as nothing
     }
-    dtkv_sessions_keep (self->sessions, self->session, reply.seq, reply.index,
-                        (int) reply.code, body, reply.bytes);
+    dtkv_sessions_keep (self->sessions, self->session, reply.seq, reply.index, (int) reply.code,
+                        body, reply.bytes);
     self->seq = reply.seq;
     self->replies_left--;
     if (self->is_checking && self->replies_left == 0) {

@@ -91,8 +91,8 @@ session_share_t session_ops_share (const dtkv_sessions_t *sessions, const dtkv_p
     const uint64_t used = dtkv_session_owners_count (&sessions->owners, who->number);
     const uint64_t share = protocol_ledger_share (PROTOCOL_POOL_SESSIONS, size,
                                                   sessions->count - sessions->shared, used);
-    return (session_share_t) {used,
-                              dtkv_least (size / SESSIONS_PART + 1, has_shares ? share : size + 1)};
+    return (session_share_t){used,
+                             dtkv_least (size / SESSIONS_PART + 1, has_shares ? share : size + 1)};
 }
 
 int session_ops_judge (const dtkv_sessions_t *sessions, const dtkv_principal_t *who,
@@ -126,7 +126,7 @@ int session_ops_answer (dtkv_sessions_t *sessions, const dt_entry_t *entry, dtkv
                         dt_buffer_t *body)
 {
     const msgpack_slice_t label =
-        protocol_label_find ((msgpack_slice_t) {entry->payload, entry->payload_bytes});
+        protocol_label_find ((msgpack_slice_t){entry->payload, entry->payload_bytes});
     dtkv_sessions_label (sessions, session, label.data, label.bytes);
     msgpack_write_array (body, 2);
     msgpack_write_uint (body, session->id);
@@ -139,7 +139,7 @@ void session_ops_note_closing (const dtkv_sessions_t *sessions, const dt_entry_t
 {
     const dtkv_session_t *session = dtkv_sessions_find (sessions, id, now_ms);
     if (session) {
-        *closing = (dtkv_closing_t) {entry->index, id, session->principal};
+        *closing = (dtkv_closing_t){entry->index, id, session->principal};
     }
 }
 
@@ -161,7 +161,7 @@ dtkv_outcome_t session_ops_repeat (const dtkv_kept_reply_t *kept, dt_buffer_t *b
         msgpack_write_nil (body);
     }
     dt_buffer_append (body, kept->body, kept->bytes);
-    return (dtkv_outcome_t) {(int) kept->code, kept->index, true};
+    return (dtkv_outcome_t){(int) kept->code, kept->index, true};
 }
 
 uint64_t session_ops_revive (const dt_entry_t *entry, uint64_t index_offset, uint64_t *revivals)
@@ -204,10 +204,9 @@ static void s_write_listed (const session_view_t *view, const dtkv_session_t *se
         return;
     }
     msgpack_write_uint (reply, session->bytes);
-    const dtkv_principal_t *principal =
-        session->principal > DTKV_ACCESS_LOCAL
-            ? dtkv_access_numbered (view->own, session->principal)
-            : NULL;
+    const dtkv_principal_t *principal = session->principal > DTKV_ACCESS_LOCAL
+                                            ? dtkv_access_numbered (view->own, session->principal)
+                                            : NULL;
     if (principal) {
         msgpack_write_bin (reply, principal->name, principal->name_bytes);
     } else {
@@ -221,8 +220,7 @@ static void s_write_listed (const session_view_t *view, const dtkv_session_t *se
 void session_ops_list (const session_view_t *view, const dtkv_session_request_t *request,
                        dt_buffer_t *reply)
 {
-    const dtkv_session_t *first =
-        dtkv_sessions_behind (view->sessions, request->opened_after);
+    const dtkv_session_t *first = dtkv_sessions_behind (view->sessions, request->opened_after);
     const dtkv_session_t *session = first;
     uint32_t count = 0;
     uint64_t last = 0;
@@ -269,8 +267,8 @@ static bool s_knows_all_owners (const dtkv_access_t *rules, const dtkv_session_o
     return true;
 }
 
-uint32_t session_ops_orphans (const session_view_t *view, const dtkv_access_t *heard, uint64_t since,
-                              uint64_t *session_ids, uint32_t count_max)
+uint32_t session_ops_orphans (const session_view_t *view, const dtkv_access_t *heard,
+                              uint64_t since, uint64_t *session_ids, uint32_t count_max)
 {
     // The node's rules count only if they continue the group's own copy. Older ones would lack a
     // principal that was added since, and its sessions must not end.

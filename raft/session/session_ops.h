@@ -13,9 +13,10 @@
 
 // How an entry ended.
 typedef struct dtkv_outcome {
-    int code;       // A dtkv_result_t.
-    uint64_t index; // The entry's, or that of the entry that first carried out this seq. 0: none did.
-    bool repeated;  // The seq was carried out before, so only the session's deadline has changed.
+    int code; // A dtkv_result_t.
+    uint64_t
+        index; // The entry's, or that of the entry that first carried out this seq. 0: none did.
+    bool repeated; // The seq was carried out before, so only the session's deadline has changed.
 } dtkv_outcome_t;
 
 // The session that an entry closed or tried to close. It is not a part of the state.
@@ -129,7 +130,7 @@ const dtkv_principal_t *session_ops_confined (const dtkv_permit_t *permit);
 
 // Find sessions whose principal was removed from the rules, and return how many there are. `heard` are the
 // node's rules, or NULL. The group has had its own since the entry `since`.
-uint32_t session_ops_orphans (const session_view_t *view, const dtkv_access_t *heard, uint64_t since,
-                              uint64_t *session_ids, uint32_t count_max);
+uint32_t session_ops_orphans (const session_view_t *view, const dtkv_access_t *heard,
+                              uint64_t since, uint64_t *session_ids, uint32_t count_max);
 
 #endif // SESSION_OPS_H

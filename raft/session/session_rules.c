@@ -16,17 +16,17 @@ typedef struct {
 
 static msgpack_slice_t s_text (const char *text)
 {
-    return (msgpack_slice_t) {(const uint8_t *) text, strlen (text)};
+    return (msgpack_slice_t){(const uint8_t *) text, strlen (text)};
 }
 
 static msgpack_slice_t s_path (const s_row_t *row)
 {
-    return (msgpack_slice_t) {row->data, row->path_bytes};
+    return (msgpack_slice_t){row->data, row->path_bytes};
 }
 
 static msgpack_slice_t s_value (const s_row_t *row)
 {
-    return (msgpack_slice_t) {row->data + row->path_bytes, row->record.value_bytes};
+    return (msgpack_slice_t){row->data + row->path_bytes, row->record.value_bytes};
 }
 
 static bool s_is_directory (const s_row_t *row)
@@ -64,7 +64,7 @@ static void s_insert (session_rules_t *self, const dtkv_node_record_t *record, m
                       const uint8_t *value)
 {
     s_row_t *row = dt_malloc (sizeof *row + path.bytes + record->value_bytes);
-    *row = (s_row_t) {*record, (uint32_t) path.bytes};
+    *row = (s_row_t){*record, (uint32_t) path.bytes};
     memcpy (mempcpy (row->data, path.data, path.bytes), value, record->value_bytes);
     dt_ranked_insert (&self->rows, s_position (self, path), row);
     self->digest += s_digest (row);
@@ -86,8 +86,8 @@ static void s_delete (session_rules_t *self, size_t at)
 
 void session_rules_init (session_rules_t *self, const dtkv_limits_t *limits)
 {
-    *self = (session_rules_t) {.editor = {.access = &self->index, .reading = {limits, true, NULL}}};
-    s_insert (self, &(dtkv_node_record_t) {.flags = DTKV_NODE_DIRECTORY}, s_text (""),
+    *self = (session_rules_t){.editor = {.access = &self->index, .reading = {limits, true, NULL}}};
+    s_insert (self, &(dtkv_node_record_t){.flags = DTKV_NODE_DIRECTORY}, s_text (""),
               s_text ("").data);
     self->changes = 0;
 }
@@ -127,7 +127,7 @@ typedef struct {
 
 static s_row_t *s_parent (const session_rules_t *self, const dtkv_path_t *path)
 {
-    return s_find (self, (msgpack_slice_t) {path->data, path->parent_bytes});
+    return s_find (self, (msgpack_slice_t){path->data, path->parent_bytes});
 }
 
 // A child has come or gone.
@@ -147,7 +147,7 @@ static void s_write (const s_change_t *change, dtkv_node_record_t record, const 
     record.modify_ms = change->entry->wall_ms;
     record.writer = DTKV_ACCESS_LOCAL;
     record.value_bytes = (uint32_t) value.bytes;
-    s_insert (change->rules, &record, (msgpack_slice_t) {path->data, path->bytes}, value.data);
+    s_insert (change->rules, &record, (msgpack_slice_t){path->data, path->bytes}, value.data);
 }
 
 // It also creates the missing directories. Returns false if a key is in the place of one.
@@ -269,9 +269,10 @@ bool session_rules_load (session_rules_t *self, const dtkv_node_record_t *record
     dt_buffer_append (&buffer, ".", bytes > 0);
     dt_buffer_append (&buffer, data, record->name_bytes);
     const msgpack_slice_t path = dtkv_slice_of (&buffer), top = s_text (DTKV_ACCESS_PATH);
-    const bool fits = is_first ? record->flags == DTKV_NODE_DIRECTORY
-                               : s_is_before (last, &path) && path.bytes <= DTKV_KEY_BYTES_CEILING &&
-                                     dtkv_path_is_below (path.data, path.bytes, top.data, top.bytes);
+    const bool fits = is_first
+                          ? record->flags == DTKV_NODE_DIRECTORY
+                          : s_is_before (last, &path) && path.bytes <= DTKV_KEY_BYTES_CEILING &&
+                                dtkv_path_is_below (path.data, path.bytes, top.data, top.bytes);
     if (fits && is_first) {
         s_delete (self, 0);
     }

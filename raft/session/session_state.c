@@ -8,8 +8,8 @@
 #include "base/dt_planted.h"
 #include "raft/session/dtkv_digest.h"
 #include "raft/session/dtkv_session_shared.h"
-#include "transport/protocol/protocol_index.h"
 #include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_index.h"
 
 session_state_t *session_state_new (const session_options_t *options)
 {
@@ -61,7 +61,7 @@ static int s_decode (const dtkv_limits_t *limits, uint16_t operation, msgpack_sl
                      dtkv_session_request_t *request, bool *has_unknown)
 {
     dtkv_decoder_t decoder = {.cursor = dtkv_cursor_of (body.data, body.bytes), .limits = limits};
-    *request = (dtkv_session_request_t) {0};
+    *request = (dtkv_session_request_t){0};
     dtkv_decoder_open (&decoder, operation == PROTOCOL_SESSION_LIST      ? 0
                                  : operation == PROTOCOL_SESSION_OPEN_AS ? 2
                                                                          : 1);
@@ -82,7 +82,7 @@ int session_state_check (const dtkv_limits_t *limits, uint16_t operation, msgpac
 static dtkv_permit_t s_permit (const session_state_t *self, const dtkv_access_t *access,
                                const dtkv_principal_t *who)
 {
-    return (dtkv_permit_t) {.access = access, .limits = &self->limits, .who = who, .why = self->why};
+    return (dtkv_permit_t){.access = access, .limits = &self->limits, .who = who, .why = self->why};
 }
 
 // An application's state has no paths, so rules name its group.
@@ -123,9 +123,9 @@ static int s_apply_session (session_state_t *self, const dt_entry_t *entry, dt_b
     dtkv_sessions_t *sessions = &self->sessions;
     const uint16_t operation = entry->operation;
     dtkv_session_request_t request;
-    int code = s_decode (&self->limits, operation,
-                         (msgpack_slice_t) {entry->payload, entry->payload_bytes}, &request,
-                         &(bool) {false});
+    int code =
+        s_decode (&self->limits, operation, (msgpack_slice_t){entry->payload, entry->payload_bytes},
+                  &request, &(bool){false});
     if (code) {
         return dtkv_answer_nil (body, code);
     }
@@ -168,14 +168,14 @@ static dtkv_outcome_t s_write_once (session_state_t *self, const dt_entry_t *ent
     dtkv_session_t *session =
         session_ops_find_writer (sessions, entry, self->cluster_time_ms, self->who);
     if (!session) {
-        return (dtkv_outcome_t) {.code = dtkv_answer_nil (body, DTKV_SESSION_UNKNOWN)};
+        return (dtkv_outcome_t){.code = dtkv_answer_nil (body, DTKV_SESSION_UNKNOWN)};
     }
     dtkv_sessions_touch (sessions, session, entry->index, self->cluster_time_ms);
     dtkv_sessions_ack (sessions, session, entry->index, entry->session_ack);
     const dtkv_kept_reply_t *kept = NULL;
     const int refusal = seq ? dtkv_sessions_admit (sessions, session, seq, 0, &kept) : 0;
     if (refusal) {
-        return (dtkv_outcome_t) {.code = dtkv_answer_nil (body, refusal)};
+        return (dtkv_outcome_t){.code = dtkv_answer_nil (body, refusal)};
     }
     if (kept && !dt_planted (DT_PLANTED_RETRY_HAPPENS_AGAIN)) {
         return session_ops_repeat (kept, body);
@@ -186,7 +186,7 @@ static dtkv_outcome_t s_write_once (session_state_t *self, const dt_entry_t *ent
         dtkv_sessions_keep (sessions, session, seq, entry->index, code, body->data + start,
                             body->bytes - start);
     }
-    return (dtkv_outcome_t) {code, entry->index, false};
+    return (dtkv_outcome_t){code, entry->index, false};
 }
 
 static void s_expire (session_state_t *self)
@@ -218,7 +218,7 @@ static dtkv_outcome_t s_carry_out (session_state_t *self, const dt_entry_t *entr
     } else {
         code = s_write (self, entry, body);
     }
-    return (dtkv_outcome_t) {code, entry->index, false};
+    return (dtkv_outcome_t){code, entry->index, false};
 }
 
 // Advance the index and the time. Returns the entry with the state's own index and principal.
@@ -250,7 +250,7 @@ dtkv_outcome_t session_state_apply (session_state_t *self, const dt_entry_t *sen
     const dtkv_outcome_t outcome = s_carry_out (self, &entry, body);
     const session_witness_t *witness = &self->options.witness;
     if (witness->applied) {
-        witness->applied (witness, &(session_applied_t) {
+        witness->applied (witness, &(session_applied_t){
                                        .entry = &entry,
                                        .key = key,
                                        .index = self->index,
@@ -288,9 +288,9 @@ int session_state_may_query (const session_state_t *self, uint64_t who)
 
 static session_view_t s_view (const session_state_t *self, uint64_t now_ms)
 {
-    return (session_view_t) {.sessions = &self->sessions,
-                             .own = &self->access,
-                             .now_ms = dtkv_most (now_ms, self->cluster_time_ms)};
+    return (session_view_t){.sessions = &self->sessions,
+                            .own = &self->access,
+                            .now_ms = dtkv_most (now_ms, self->cluster_time_ms)};
 }
 
 int session_state_read (const session_state_t *self, uint64_t who, uint16_t operation,
@@ -300,7 +300,7 @@ int session_state_read (const session_state_t *self, uint64_t who, uint16_t oper
     const dtkv_permit_t permit = s_permit_reader (self, who);
     const bool is_judged = permit.access->in_force;
     dtkv_session_request_t request;
-    int code = s_decode (&self->limits, operation, body, &request, &(bool) {false});
+    int code = s_decode (&self->limits, operation, body, &request, &(bool){false});
     if (code == 0 && is_judged) {
         code = dtkv_permit_path (&permit, protocol_row (operation)->right, NULL, 0);
     }
@@ -312,8 +312,9 @@ int session_state_read (const session_state_t *self, uint64_t who, uint16_t oper
         session_ops_list (&view, &request, reply);
         return DTKV_SUCCESS;
     }
-    const dtkv_session_t *session = dtkv_session_for (
-        &self->sessions, request.id, view.now_ms, session_ops_confined (is_judged ? &permit : NULL));
+    const dtkv_session_t *session =
+        dtkv_session_for (&self->sessions, request.id, view.now_ms,
+                          session_ops_confined (is_judged ? &permit : NULL));
     if (!session) {
         return dtkv_answer_nil (reply, DTKV_SESSION_UNKNOWN);
     }
@@ -375,7 +376,7 @@ uint64_t session_state_digest (const session_state_t *self)
 
 dtkv_rules_state_t session_state_rules (session_state_t *self)
 {
-    return (dtkv_rules_state_t) {&self->access, &self->newer, &self->options.limits,
-                                 session_state_log_index (self),
-                                 self->revivals * PROTOCOL_INDEX_LEAP};
+    return (dtkv_rules_state_t){&self->access, &self->newer, &self->options.limits,
+                                session_state_log_index (self),
+                                self->revivals * PROTOCOL_INDEX_LEAP};
 }

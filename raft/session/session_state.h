@@ -21,9 +21,10 @@ typedef struct session_witness {
 } session_witness_t;
 
 typedef struct {
-    dtkv_limits_t limits;       // The same on every replica.
-    uint32_t node_sessions_max; // The limit below level 13, where each node sets it. 0: as in `limits`.
-    uint32_t group_id;          // Rules name the group by it: `write group:103`.
+    dtkv_limits_t limits; // The same on every replica.
+    uint32_t
+        node_sessions_max; // The limit below level 13, where each node sets it. 0: as in `limits`.
+    uint32_t group_id;     // Rules name the group by it: `write group:103`.
     session_witness_t witness;
     // Carries out a write that the rules and its session admit. It appends the reply, and returns its code.
     int (*command) (void *argument, const dt_entry_t *entry, dt_buffer_t *body);

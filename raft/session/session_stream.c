@@ -128,8 +128,8 @@ session_loading_t *session_loading_new (const session_options_t *options)
 {
     session_loading_t *self = dt_zalloc (1, sizeof *self);
     self->state =
-        session_state_new (options ? options : &(session_options_t) {.limits = DTKV_LIMITS_DEFAULT});
-    self->load = (session_load_t) {&self->state->sessions, &self->header, .is_checking = !options};
+        session_state_new (options ? options : &(session_options_t){.limits = DTKV_LIMITS_DEFAULT});
+    self->load = (session_load_t){&self->state->sessions, &self->header, .is_checking = !options};
     return self;
 }
 
@@ -162,7 +162,7 @@ static int64_t s_take_head (session_loading_t *self, const uint8_t *data, size_t
         return 0;
     }
     session_state_t *state = self->state;
-    s_read_offset (state, (msgpack_slice_t) {data + taken, header->migration_bytes});
+    s_read_offset (state, (msgpack_slice_t){data + taken, header->migration_bytes});
     state->index = header->applied_index;
     state->revived_index = header->forgotten;
     state->cluster_time_ms = header->cluster_time_ms;

@@ -1,4 +1,4 @@
-// raft_snapshot_history - the files that keep a machine's history beside its snapshots (ADR 0054).
+// raft_snapshot_history - the files that keep a machine's history beside its snapshots (docs/design/history.md).
 //
 // A history file has the format and the name of its snapshot, but ends in `.history`. It has the changes
 // since the previous file, and names that file by its index and state digest. The files that lead up to the

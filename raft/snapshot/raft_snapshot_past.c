@@ -1,4 +1,4 @@
-// raft_snapshot_past - the snapshots that stay as bases for replays of the past (ADR 0167).
+// raft_snapshot_past - the snapshots that stay as bases for replays of the past (docs/design/history.md).
 //
 // This actor offers the log writer a list of bases, which is bounded by age and by number. The log writer
 // chooses the oldest one that it can afford to keep the log for, and the older ones are then removed.

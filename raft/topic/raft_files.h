@@ -1,4 +1,4 @@
-// raft_files - the message files of one group on this node (ADR 0048).
+// raft_files - the message files of one group on this node (docs/design/topics.md).
 //
 // It writes the blocks that the state machine produces, answers planned reads, fetches and repairs
 // files from other replicas, and removes the files that are no longer needed. It runs inside the

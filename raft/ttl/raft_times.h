@@ -1,4 +1,4 @@
-// raft_times - the actor that keeps the time of a node's quiet groups across restarts (ADR 0065).
+// raft_times - the actor that keeps the time of a node's quiet groups across restarts (docs/design/raft.md).
 //
 // A log knows its group's time only up to the last entry. Groups that have deadlines therefore tell
 // this object how their time relates to the node's clock, and tell it again only when that changes.

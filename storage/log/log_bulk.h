@@ -10,7 +10,7 @@
 // The change of metadata is cheap for a large flush and expensive for a small one. A log is *in
 // bulk* while large flushes of long records dominate, and only then are its spares cleared. If
 // small flushes follow in a segment that was cleared, the log fills the space just ahead of them.
-// Short records need zeros only in new files, so they count only on a quick disk (ADR 0166).
+// Short records need zeros only in new files, so they count only on a quick disk (docs/design/log.md).
 // Recovery reads zeros in both cases, and need not know which way was taken. Pure: no I/O.
 
 #ifndef LOG_BULK_H

@@ -1,4 +1,4 @@
-// log_journal - lets the busy groups of a node share their syncs (ADR 0012).
+// log_journal - lets the busy groups of a node share their syncs (docs/design/log.md).
 //
 // A log writer keeps its entries in its write buffer, sends a copy to the journal's actor, and reports them
 // as durable once that has synced them. A later flush of its own log is the *checkpoint*, which frees the copy.

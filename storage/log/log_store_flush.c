@@ -199,7 +199,7 @@ static int s_fill_ahead (log_store_t *self, const log_extent_t *extent)
     return rc ? log_store_fail (self, rc, "filling a segment with zeros") : self->failed;
 }
 
-// --- sectors of more than 512 bytes (ADR 0166) ---------------------------------------------------
+// --- sectors of more than 512 bytes (docs/design/log.md) ---------------------------------------------------
 
 // Only flushes of a sector or more earn padding, so that a log of single small writes does not grow.
 static uint64_t s_pad_credit (log_store_t *self, uint32_t sector)

@@ -1,4 +1,4 @@
-// time_file - how far the time of a node's groups had come, for the node's next start (ADR 0065).
+// time_file - how far the time of a node's groups had come, for the node's next start (docs/design/raft.md).
 //
 // The record of a group whose time runs is relative to the node's monotonic clock. One new reading of
 // that clock therefore brings all records up to date, however many there are. Two files hold them:

@@ -3,8 +3,8 @@
 #ifndef FAKE_CLUSTER_H
 #define FAKE_CLUSTER_H
 
-#include "dtkv/service/backup/backup_source.h"
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/service/backup/backup_source.h"
 #include "raft/machine/raft_topic_outbox.h"
 
 enum { FAKE_GROUPS_MAX = 8, FAKE_NODES = 3, FAKE_CLUSTER_ID = 77 };

@@ -2,8 +2,8 @@
 // loads such a state, the scan has found the same mount points.
 
 #include "base/dt_assert.h"
-#include "dtkv/service/backup/backup_scan.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "dtkv/service/backup/backup_scan.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

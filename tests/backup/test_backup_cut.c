@@ -1,4 +1,4 @@
-// Backups of three groups between which money is being transferred (ADR 0097). A "snapshot" is a group's
+// Backups of three groups between which money is being transferred (docs/design/backups.md). A "snapshot" is a group's
 // balance at a position. Transactions make progress during every request of the backup.
 
 #include <check.h>

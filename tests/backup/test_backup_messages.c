@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
+#include "dtkv/server/restore/node_restore.h"
 #include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/service/backup/backup_save.h"
-#include "dtkv/server/restore/node_restore.h"
 #include "storage/node/data_dir.h"
 #include "storage/topic/topic_check.h"
 #include "storage/topic/topic_file.h"

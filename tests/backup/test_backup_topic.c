@@ -7,8 +7,8 @@
 
 #include "base/dt_error.h"
 #include "base/dt_random.h"
-#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/core/modules/topics/dtkv_job_copy.h"
+#include "dtkv/service/backup/backup_topic.h"
 #include "tests/dtkv/kv_topic_move.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_fill.h"

@@ -5,6 +5,7 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/tree/dtkv_access_tree.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_access_text.h"
 #include "raft/session/dtkv_result.h"
@@ -13,7 +14,6 @@
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"
-#include "dtkv/core/tree/dtkv_access_tree.h"
 
 #define KEY_A "00000000000000aa000000000000000000000000000000000000000000000000"
 #define KEY_B "00000000000000bb000000000000000000000000000000000000000000000000"

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_audit.h"
-#include "raft/session/dtkv_rules.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_result.h"
+#include "raft/session/dtkv_rules.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"

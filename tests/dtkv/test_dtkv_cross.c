@@ -1,11 +1,11 @@
-// Transactions across groups (ADR 0092): what happens between a group's vote and its commit.
+// Transactions across groups (docs/design/sharding.md): what happens between a group's vote and its commit.
 
 #include <check.h>
 #include <stdio.h>
 
+#include "dtkv/cluster/crossing/cross_orphans.h"
 #include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "raft/session/dtkv_helpers.h"
-#include "dtkv/cluster/crossing/cross_orphans.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_holds.h"

@@ -1,11 +1,11 @@
-// Reads across groups without holds (ADR 0113), and the admission of requests (ADR 0114).
+// Reads across groups without holds (docs/design/sharding.md), and the admission of requests (docs/design/sharding.md).
 
 #include <check.h>
 #include <stdio.h>
 
 #include "base/dt_error.h"
-#include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/cluster/crossing/cross_admission.h"
+#include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"

@@ -1,4 +1,4 @@
-// Sessions that own keys, hold locks and take jobs in other groups (ADR 0095).
+// Sessions that own keys, hold locks and take jobs in other groups (docs/design/sharding.md).
 
 #include <check.h>
 #include <inttypes.h>

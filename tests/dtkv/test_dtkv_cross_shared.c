@@ -1,11 +1,11 @@
-// Permissions for shared sessions whose keys are in several groups (ADR 0095).
+// Permissions for shared sessions whose keys are in several groups (docs/design/sharding.md).
 
 #include <check.h>
 #include <stdio.h>
 
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
-#include "raft/session/dtkv_rules.h"
 #include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_rules.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/dtkv/permit_fixture.h"

@@ -5,13 +5,13 @@
 
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "dtkv/cluster/crossing/cross_orphans.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tie.h"
-#include "dtkv/cluster/crossing/cross_orphans.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 

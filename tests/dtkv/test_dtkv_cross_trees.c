@@ -1,4 +1,4 @@
-// Removes, moves and patches across mount points (ADR 0096): what the twin model cannot compare.
+// Removes, moves and patches across mount points (docs/design/sharding.md): what the twin model cannot compare.
 
 #include <check.h>
 #include <inttypes.h>
@@ -8,8 +8,8 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/quotas/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_patch.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

@@ -1,4 +1,4 @@
-// Moves to a group that has a mark above the path, or holds parts of the subtree (ADR 0091).
+// Moves to a group that has a mark above the path, or holds parts of the subtree (docs/design/sharding.md).
 
 #include <check.h>
 #include <stdio.h>

@@ -6,9 +6,9 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_work.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_result.h"
-#include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"

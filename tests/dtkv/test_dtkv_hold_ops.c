@@ -1,4 +1,4 @@
-// What operators see of transactions across groups, how they end one, and whose memory it takes (ADR 0097).
+// What operators see of transactions across groups, how they end one, and whose memory it takes (docs/design/backups.md).
 
 #include <check.h>
 #include <inttypes.h>

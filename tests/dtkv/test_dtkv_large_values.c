@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/dt_random.h"
-#include "raft/session/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"

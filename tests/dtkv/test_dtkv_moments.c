@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "raft/session/dtkv_helpers.h"
 #include "raft/machine/raft_pacer.h"
+#include "raft/session/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -44,7 +44,7 @@ START_TEST (the_index_leaps_for_each_missed_revival_and_past_a_plausible_time)
     ck_assert_uint_eq (s_revive (4, 100 * EPOCH_MS) / LEAP, 4);
     ck_assert_uint_eq (s_revive (1, EPOCH_MS + 1) / LEAP, 5); // As after a restore.
     ck_assert_uint_eq (s_revive (6, EPOCH_MS + 20 * LEAP / 1000), 21 * LEAP);
-    ck_assert_uint_eq (dtkv_store_rules_offset (s_kv.store), 6 * LEAP);
+    ck_assert_uint_eq (dtkv_store_rules (s_kv.store).offset, 6 * LEAP);
 }
 END_TEST
 

@@ -8,8 +8,8 @@
 
 #include "base/dt_error.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
-#include "raft/session/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "raft/session/dtkv_record.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_readers.h"
 #include "tests/dtkv/kv_topic_move.h"

@@ -1,4 +1,4 @@
-// Large `%types` keys and their versions (ADR 0117): a store at level 12 against one at level 11.
+// Large `%types` keys and their versions (docs/design/store.md): a store at level 12 against one at level 11.
 
 #include <check.h>
 #include <stdarg.h>
@@ -7,8 +7,8 @@
 #include "base/dt_error.h"
 #include "base/dt_level.h"
 #include "base/dt_random.h"
-#include "dtkv/core/modules/versions/dtkv_splices.h"
 #include "dtkv/core/machine/machine_removals.h"
+#include "dtkv/core/modules/versions/dtkv_splices.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

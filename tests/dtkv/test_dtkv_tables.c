@@ -6,9 +6,9 @@
 
 #include "base/dt_level.h"
 #include "base/dt_random.h"
+#include "dtkv/cluster/reconciler/cluster_report.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/tree/dtkv_tree.h"
-#include "dtkv/cluster/reconciler/cluster_report.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"
 

@@ -1,4 +1,4 @@
-// The store keeps `%types` right when keys are moved or removed (ADR 0073).
+// The store keeps `%types` right when keys are moved or removed (docs/design/store.md).
 
 #include <check.h>
 #include <stdio.h>

@@ -174,7 +174,12 @@ def test_the_patterns_for_fibers_print_what_the_reference_says(workspace):
         expected += re.findall("`(.*?)`", text)
     file = workspace.file("patterns.c", f"{source}int main (void) {{ {calls} }}")
     folder = os.path.abspath(f"{workspace.build}/dtkv/node")
-    flags = [f"-I{lib.ROOT}/raft/engine", f"-L{folder}", f"-Wl,-rpath,{folder}", "-ldongting-engine"]
+    flags = [
+        f"-I{lib.ROOT}/raft/engine",
+        f"-L{folder}",
+        f"-Wl,-rpath,{folder}",
+        "-ldongting-engine",
+    ]
     lib.run(["cc", "-Wall", "-Werror", file, *flags], cwd=workspace.path)
     check_equal(lib.run([f"{workspace.path}/a.out"]).lines, expected)
 

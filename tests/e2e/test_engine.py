@@ -1,5 +1,6 @@
 """Nodes that link libdongting-engine, alone and beside nodes that link libdongting-node."""
 
+import json
 import os
 from pathlib import Path
 
@@ -186,6 +187,17 @@ def test_an_engine_refuses_what_needs_the_store_and_leaves_a_tree_whole(workspac
         check(reason in refusal(tree, groups=2), tree.log())
         tree.build = workspace.build
         check_equal(tree.start().ctl("get", "a").text, "b")
+
+
+def test_a_node_with_the_store_audits_the_group_of_an_application(workspace):
+    audit = Path(workspace.path, "audit")
+    node = link(workspace.node(start=False, groups=2, audit_file=str(audit)), "node").start()
+    session = dongting.Session(connect(node))
+    session.write(Op.COMMAND, ADD_ONE)
+    node.stop()
+    lines = [json.loads(line) for line in audit.read_text().splitlines()]
+    told = [(line["group"], line["operation"]) for line in lines if "operation" in line]
+    check_equal(told, [(2, "session_open"), (2, "command")])
 
 
 def test_encrypted_engines_serve_only_clients_that_know_the_public_key(workspace):

@@ -1,4 +1,4 @@
-"""The tests can take the product's objects from the build of scripts/start (ADR 0122)."""
+"""The tests can take the product's objects from the build of scripts/start (docs/design/build.md)."""
 
 import json
 import pathlib

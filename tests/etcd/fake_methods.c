@@ -1,8 +1,8 @@
 #include "tests/etcd/fake_methods.h"
 
 #include "base/dt_assert.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_query.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 enum { BLOB_BYTES = 32 * 1024 }; // of one answer
 

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_arena.h"
 #include "dtkv/etcd/rpc/etcd_json.h"
 #include "dtkv/etcd/rpc/etcd_shape.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

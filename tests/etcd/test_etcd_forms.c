@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "base/dt_random.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_arena.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
 #include "dtkv/etcd/rpc/etcd_http_head.h"
 #include "dtkv/etcd/rpc/etcd_json.h"
 #include "dtkv/etcd/rpc/etcd_router.h"
 #include "dtkv/etcd/rpc/etcd_shape.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "tests/etcd/fake_methods.h"
 #include "tests/run_suite.h"
 

@@ -3,8 +3,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/etcd/etcd_mirror.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/service_retry.h"
 #include "tests/run_suite.h"
 

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "tests/etcd/fake_service.h"
 #include "tests/run_suite.h"
 

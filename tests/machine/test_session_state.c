@@ -86,8 +86,8 @@ static void s_write_numbers (s_run_t *self, uint32_t count, uint64_t first, uint
         msgpack_write_uint (&plain, i == 0 ? first : second);
     }
     if (s_below (self, 10) == 0) {
-        protocol_label_append (&self->body, (msgpack_slice_t) {plain.data, plain.bytes},
-                               (msgpack_slice_t) {(const uint8_t *) "label", 5});
+        protocol_label_append (&self->body, (msgpack_slice_t){plain.data, plain.bytes},
+                               (msgpack_slice_t){(const uint8_t *) "label", 5});
     } else {
         dt_buffer_append (&self->body, plain.data, plain.bytes);
     }
@@ -101,7 +101,7 @@ static void s_open (s_run_t *self)
     const uint64_t chosen = s_below (self, 4) == 0 ? (UINT64_C (1) << 63) + s_below (self, 3) : 0;
     s_write_numbers (self, chosen ? 2 : 1, chosen ? chosen : ttl_ms, ttl_ms);
     const uint16_t operation = chosen ? PROTOCOL_SESSION_OPEN_AS : PROTOCOL_SESSION_OPEN;
-    if (s_apply (self, (dt_entry_t) {.operation = operation, .principal = who}) == 0) {
+    if (s_apply (self, (dt_entry_t){.operation = operation, .principal = who}) == 0) {
         self->sessions[at] = chosen ? chosen : self->machine->ops->reply_index (self->machine);
         self->owners[at] = who;
         self->seqs[at] = 0;
@@ -123,7 +123,7 @@ static void s_use (s_run_t *self)
         entry.session_ack = s_below (self, 4) ? 0 : s_below (self, self->seqs[at] + 2);
         msgpack_write_array (&self->body, 2);
         msgpack_write_uint (&self->body, TALLY_ADD);
-        msgpack_write_bin (&self->body, (uint8_t[]) {(uint8_t) at, 5}, 2);
+        msgpack_write_bin (&self->body, (uint8_t[]){(uint8_t) at, 5}, 2);
     }
     s_apply (self, entry);
 }
@@ -131,8 +131,9 @@ static void s_use (s_run_t *self)
 static void s_write_rule (s_run_t *self, uint64_t number, bool may_remove)
 {
     static const char *const directories[] = {"limits", "roles", "who"};
-    static const char *const lines[] = {"", "write group:103\n", "read group:103\noperate\n",
-                                        "role n1\n", "publish a\nall .\n", "all .\n"};
+    static const char *const lines[] = {
+        "",          "write group:103\n",  "read group:103\noperate\n",
+        "role n1\n", "publish a\nall .\n", "all .\n"};
     const uint64_t kind = number / (NAMES + 1), name = number % (NAMES + 1);
     dt_buffer_t path = {0}, text = {0};
     dt_buffer_printf (&path, name ? "@access.%s.n%d" : "@access.%s.anyone", directories[kind],
@@ -177,7 +178,7 @@ static void s_copy_rules (s_run_t *self)
         kind == 9 ? msgpack_write_nil (&self->body) : msgpack_write_uint (&self->body, 1);
         msgpack_write_bin (&self->body, "", 0);
     }
-    s_apply (self, (dt_entry_t) {.operation = DTKV_RULES_COPY});
+    s_apply (self, (dt_entry_t){.operation = DTKV_RULES_COPY});
 }
 
 static void s_configure (s_run_t *self)
@@ -185,13 +186,13 @@ static void s_configure (s_run_t *self)
     const bool revives = s_below (self, 6) == 0;
     raft_config_t *config = dt_zalloc (1, sizeof *config);
     raft_node_list_add (&config->voters, 1);
-    raft_config_describe (config, &(raft_node_info_t) {.id = 1, .peer = "tcp://node-1:9331"});
+    raft_config_describe (config, &(raft_node_info_t){.id = 1, .peer = "tcp://node-1:9331"});
     raft_config_raise (config, self->level_max - (uint32_t) s_below (self, 3));
     raft_config_encode (config, &self->body);
     free (config);
     self->term += revives ? (1 + s_below (self, 2)) << RAFT_REVIVAL_SHIFT : 1;
-    s_apply (self, (dt_entry_t) {.type = DT_ENTRY_CONFIG,
-                                 .operation = revives ? PROTOCOL_GROUP_REVIVE : 0});
+    s_apply (self, (dt_entry_t){.type = DT_ENTRY_CONFIG,
+                                .operation = revives ? PROTOCOL_GROUP_REVIVE : 0});
     if (self->level_max >= DT_LEVEL_SAFE_DEFAULTS && s_below (self, 2) == 0) {
         session_machine_tell_sessions_max (self->machine, 5 + (uint32_t) s_below (self, 40));
     }
@@ -216,8 +217,9 @@ static void s_read (s_run_t *self)
     session_machine_tell_who (machine, s_below (self, 2) ? self->owners[at] : s_who (self));
     session_machine_tell_time (machine, self->now_ms + s_below (self, 500));
     const int refusal =
-        machine->ops->check (machine, operation, body->data, body->bytes, &(bool) {false}, &text);
-    const int code = machine->ops->query (machine, operation, body->data, body->bytes, &self->reply);
+        machine->ops->check (machine, operation, body->data, body->bytes, &(bool){false}, &text);
+    const int code =
+        machine->ops->query (machine, operation, body->data, body->bytes, &self->reply);
     s_note (self, (uint64_t) refusal << 32 | (uint32_t) code, &self->reply);
     uint64_t orphans[4];
     for (uint32_t left = session_machine_orphans (machine, orphans, 4); left > 0; left--) {
@@ -258,7 +260,7 @@ static void s_save (s_run_t *self)
 
 static void s_tick (s_run_t *self)
 {
-    s_apply (self, (dt_entry_t) {.type = DT_ENTRY_CLOCK});
+    s_apply (self, (dt_entry_t){.type = DT_ENTRY_CLOCK});
 }
 
 static uint64_t s_hash_of (uint64_t seed, uint32_t level_max)

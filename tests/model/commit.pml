@@ -42,7 +42,7 @@ inline read_part (g, checks) {
     when (seen[g] != keys[g] && !planted (cross_read_unchecked), goto conflict)
 }
 
-// Reads all parts, and then checks them (ADR 0113). `cross_read.c: s_end_round`
+// Reads all parts, and then checks them (docs/design/sharding.md). `cross_read.c: s_end_round`
 proctype reader () {
     byte seen[GROUPS], round, left, g;
     atomic {

@@ -1,4 +1,4 @@
-// The commit across groups (ADR 0092): what the groups apply, the coordinator, and the recovery.
+// The commit across groups (docs/design/sharding.md): what the groups apply, the coordinator, and the recovery.
 //
 // A transaction writes its key in each of its groups, on the condition that none has the key PLAIN.
 

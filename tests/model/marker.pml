@@ -1,4 +1,4 @@
-// Numbered markers (ADR 0163). A client repeats its requests at other nodes, and may give one up and send
+// Numbered markers (docs/design/clients.md). A client repeats its requests at other nodes, and may give one up and send
 // the next. Any copy may be late, so all copies of all requests run at once.
 
 // A node writes under a native session, which carries each of its steps out only once.

@@ -1,4 +1,4 @@
-// What the groups keep for the move of a subtree (ADR 0038), and what a write does to it.
+// What the groups keep for the move of a subtree (docs/design/sharding.md), and what a write does to it.
 
 #define GROUPS 3
 #define HOLDER 0 // It mounts the source.

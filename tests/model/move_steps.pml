@@ -1,4 +1,4 @@
-// The move of a subtree (ADR 0038): what the groups apply, and what their leaders do.
+// The move of a subtree (docs/design/sharding.md): what the groups apply, and what their leaders do.
 
 mtype = { RESTART, FREEZE, THAW, SWITCH, FINISH, FAIL, OPEN, PAGE, ATTACH, DISCARD, REPOINT };
 

@@ -7,10 +7,10 @@
 
 #include "base/dt_env_posix.h"
 #include "dtkv/core/ops/dtkv_operation.h"
-#include "raft/session/dtkv_limits.h"
-#include "raft/session/dtkv_result.h"
 #include "raft/engine/node_machine.h"
 #include "raft/engine/node_options.h"
+#include "raft/session/dtkv_limits.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"

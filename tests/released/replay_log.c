@@ -14,8 +14,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_env_posix.h"
-#include "raft/session/dtkv_config.h"
 #include "dtkv/core/machine/dtkv_machine.h"
+#include "raft/session/dtkv_config.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
 #include "storage/vfs/vfs_posix.h"

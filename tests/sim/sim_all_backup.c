@@ -8,9 +8,9 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/service/backup/backup_save.h"
 #include "dtkv/server/dtd/dtd_backup_source.h"
 #include "dtkv/server/restore/node_restore.h"
+#include "dtkv/service/backup/backup_save.h"
 #include "tests/sim/sim_all_internal.h"
 
 #define MS SIM_CLUSTER_MS

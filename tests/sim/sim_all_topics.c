@@ -6,9 +6,9 @@
 #include <inttypes.h>
 
 #include "base/dt_error.h"
-#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/core/modules/topics/dtkv_producer.h"
 #include "dtkv/core/modules/topics/dtkv_timer.h"
+#include "dtkv/service/backup/backup_topic.h"
 #include "tests/sim/sim_all_internal.h"
 #include "transport/protocol/protocol_fill.h"
 

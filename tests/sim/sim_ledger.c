@@ -9,8 +9,8 @@
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_snapshot.h"
-#include "dtkv/core/modules/cross/dtkv_cross.h"
 #include "dtkv/core/machine/dtkv_machine.h"
+#include "dtkv/core/modules/cross/dtkv_cross.h"
 #include "tests/sim/sim_pools.h"
 #include "transport/protocol/protocol_operation.h"
 

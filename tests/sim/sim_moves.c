@@ -413,7 +413,7 @@ static void s_init_cross (sim_moves_t *self, bool has_merged)
         .totals = &self->totals->cross,
         .places = {"office", self->trees[0].path, self->trees[1].path, self->trees[2].path},
         .groups = self->cluster->groups_count,
-        .never_forces = has_merged, // Such a commit has no tie (ADR 0093).
+        .never_forces = has_merged, // Such a commit has no tie (docs/design/sharding.md).
         .client = SIM_CLUSTER_DIRECTOR});
 }
 

@@ -28,6 +28,7 @@
 #include "tests/sim/sim_fingerprint.h"
 #include "transport/net/net_crowd.h"
 #include "transport/protocol/protocol_catalog.h"
+#include "dtkv/server/store/node_tree.h"
 
 #define CALL_NS INT64_C (1000000000)
 

@@ -73,7 +73,7 @@ static uint64_t s_forbidden_timers (const s_scene_t *self, const dtkv_topic_t *t
 }
 
 // The local administrator may still use a session from before the rules, which has no principal. What it
-// takes or renews there stays until the rules take something away (ADR 0086).
+// takes or renews there stays until the rules take something away (docs/design/access.md).
 static bool s_is_judged (const s_scene_t *self, uint64_t principal)
 {
     return principal != DTKV_ACCESS_NOBODY || self->has_lost;

@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "raft/session/dtkv_result.h"
 #include "dtkv/core/watch/dtkv_watch.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/sim/sim_rules.h"
 #include "tests/sim/sim_wire.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -5,11 +5,11 @@
 
 #include <check.h>
 
-#include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "raft/session/dtkv_result.h"
-#include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "dtkv/core/modules/migration/dtkv_migration.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/hosting/raft_call_wire.h"
+#include "raft/session/dtkv_result.h"
 #include "tests/run_suite.h"
 #include "tests/sim/few_nodes.h"
 #include "transport/peer/peer_protocol.h"

@@ -1,4 +1,4 @@
-// Machines lose their disks and start again with the same settings, while others crash (ADR 0132).
+// Machines lose their disks and start again with the same settings, while others crash (docs/design/cluster.md).
 //
 // The machine in seat S runs node S + N * STEP. It asks the running nodes over the simulated network, as
 // dtd does, and cluster_rejoin_judge decides.

@@ -1,4 +1,4 @@
-// net_class - decides in which pool of the ledger a request counts until it is answered (ADR 0081).
+// net_class - decides in which pool of the ledger a request counts until it is answered (docs/design/access.md).
 //
 // Requests that wait, renew or release have pools of their own, so that the limits on other work neither
 // count nor refuse them. Beyond its share of such a pool, a request is ordinary work. Pure.

@@ -2,7 +2,7 @@
 //
 // The way of a batch of writes through raft, log and disk costs more than what a few writes add to
 // it. While many groups write, enough batches are on their way without the next one of a group, so
-// that one stays behind, for more writes to join it (ADR 0016):
+// that one stays behind, for more writes to join it (docs/design/threads.md):
 //
 //  - until the group's writes that are on their way are answered;
 //  - then for a moment, while this thread has other things to do, until there are as many as were

@@ -156,7 +156,7 @@ void net_requests_free (void *requests);
 net_requests_t *net_requests_copy (const net_requests_t *self, uint32_t at);
 
 // Make a batch of reads linearizable if one of them has the min-index of another group, and do not wait
-// for it. The read then includes the write that it names, wherever that was made (ADR 0094).
+// for it. The read then includes the write that it names, wherever that was made (docs/design/sharding.md).
 void net_requests_replace_far_indexes (net_requests_t *self, uint64_t present);
 
 // Take out the requests that `wanted` says, in a batch of their own; the others stay, perhaps none.

@@ -2,7 +2,7 @@
 //
 // Addresses are on record in many places: in each group's configuration, in the catalog, in settings and
 // in files. One rule says which of them still count
-// (docs/adr/0066-nodes-announce-their-addresses.md):
+// (docs/design/network.md):
 //
 //     A recorded address is used unless the node's newest announcement lists it as one that it has left.
 //

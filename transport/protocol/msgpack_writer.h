@@ -1,6 +1,6 @@
 // msgpack_writer - pack msgpack straight into a dt_buffer_t.
 //
-// msgpack-c packs (ADR 0020): its template is compiled for our memory, so that nothing is
+// msgpack-c packs (docs/design/network.md): its template is compiled for our memory, so that nothing is
 // copied on the way and no library is linked. Every function appends one object, or the header of
 // one whose content the caller appends next, in its smallest encoding. Nothing here can fail:
 // lengths and counts are below 2^32 by the limits of the protocol, which the callers keep.

@@ -1,4 +1,4 @@
-// protocol_index - gives each group that holds a part of a tree a range of indexes of its own (ADR 0094).
+// protocol_index - gives each group that holds a part of a tree a range of indexes of its own (docs/design/sharding.md).
 //
 // The indexes are divided into rounds. Each group has one starting point in a round, which is its id
 // with the bits reversed, so that consecutive ids are as far apart as possible. These numbers decide

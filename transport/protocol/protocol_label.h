@@ -1,4 +1,4 @@
-// protocol_label - the text that says which program uses a session (ADR 0129).
+// protocol_label - the text that says which program uses a session (docs/design/access.md).
 //
 // A client sends it as an option, which older nodes ignore. The node appends { label option: text } to the
 // request's body, so that the log takes it to all replicas. Older replicas skip that element.

@@ -1,4 +1,4 @@
-// protocol_scalar - what the bytes of a key mean under its type (ADR 0118). Pure.
+// protocol_scalar - what the bytes of a key mean under its type (docs/design/store.md). Pure.
 //
 // Every reader in C uses this rule. tests/clients/test_values.py holds the other languages to it.
 

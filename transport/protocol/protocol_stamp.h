@@ -1,4 +1,4 @@
-// protocol_stamp - orders the kept writes of a subtree that is, or has been, in several groups (ADR 0099).
+// protocol_stamp - orders the kept writes of a subtree that is, or has been, in several groups (docs/design/sharding.md).
 //
 // Indexes of two groups cannot be compared, so such a subtree files each write under a *stamp*:
 //

@@ -60,7 +60,7 @@ typedef struct {
     uint32_t source; // 0 if nothing is arriving.
 } protocol_arrival_t;
 
-// A move that waits in the line of the group where its path begins (ADR 0038).
+// A move that waits in the line of the group where its path begins (docs/design/sharding.md).
 typedef struct {
     uint64_t token;
     msgpack_slice_t path;

@@ -1,7 +1,7 @@
 // protocol_types - reads and writes the keys `%types`, `%types2` and so on, the parts that list the types
 // of a directory's keys (docs/reference/FORMATS.md). Pure.
 //
-// Nodes apply log entries with this code (ADR 0073), so what it accepts and writes must never change.
+// Nodes apply log entries with this code (docs/design/store.md), so what it accepts and writes must never change.
 // The client library builds without a JSON library, so this file reads the one shape that it needs.
 
 #ifndef PROTOCOL_TYPES_H

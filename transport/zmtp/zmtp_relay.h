@@ -1,5 +1,5 @@
 // zmtp_relay - serves plain and encrypted connections on one endpoint, while encryption is being
-// turned on (ADR 0036).
+// turned on (docs/design/network.md).
 //
 // A listener of libzmq has one security mechanism. So the relay listens at the endpoint in libzmq's
 // place, reads which mechanism a new connection asks for, and copies its bytes to and from one of two

@@ -9,8 +9,8 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_own.h"
 #include "dtkv/cli/text/dtctl_parse.h"
-#include "raft/session/dtkv_access_limits.h"
 #include "dtkv/service/access/access_rule.h"
+#include "raft/session/dtkv_access_limits.h"
 
 #define KEEP UINT64_MAX // In a change: leave this limit as it is. 0 lifts it.
 

@@ -12,14 +12,14 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_moment_posix.h"
+#include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_key_file.h"
+#include "dtkv/cli/files/dtctl_source.h"
 #include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/service/backup/backup_save.h"
 #include "dtkv/service/backup/backup_series.h"
 #include "dtkv/service/backup/backup_spool.h"
 #include "dtkv/service/backup/backup_tar.h"
-#include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/dtctl_key_file.h"
-#include "dtkv/cli/files/dtctl_source.h"
 #include "transport/security/key_file_posix.h"
 
 static const char s_save[] = "backup save";

@@ -6,8 +6,8 @@
 #ifndef DTCTL_BACKUP_H
 #define DTCTL_BACKUP_H
 
-#include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/service/backup/backup_reader.h"
 
 // Make an env whose errors and warnings are printed as the messages of a command.
 void dtctl_backup_env (dt_env_t *env, const char *action);

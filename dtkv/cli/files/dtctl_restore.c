@@ -3,13 +3,13 @@
 #include <inttypes.h>
 
 #include "base/dt_moment_posix.h"
-#include "dtkv/service/backup/backup_series.h"
-#include "dtkv/service/backup/backup_until.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/cli/files/dtctl_source.h"
+#include "dtkv/service/backup/backup_series.h"
+#include "dtkv/service/backup/backup_until.h"
 #include "dtkv/service/restore/restore.h"
 
 enum { SESSION_MS = 60000 };

@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/service/backup/backup_pipeline.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/prepare/dtctl_blueprint.h"
 #include "dtkv/cli/text/dtctl_target.h"
+#include "dtkv/service/backup/backup_pipeline.h"
 #include "raft/core/raft_config.h"
 
 extern const char dtctl_install_script[]; // The file `install` in this folder.

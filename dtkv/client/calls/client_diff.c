@@ -1,4 +1,4 @@
-// Each group answers for its own part of the past, and refers to the other parts (ADR 0094). This file
+// Each group answers for its own part of the past, and refers to the other parts (docs/design/sharding.md). This file
 // follows the referrals, and merges the parts' pages into one, up to where the shortest of them ends.
 
 #include "dtkv/client/calls/client_diff.h"

@@ -39,7 +39,7 @@ int client_handover_former_index (const client_handover_t *self, bool may_be_gon
 void client_handover_raise (const client_handover_t *self,
                             char warning[CLIENT_HANDOVER_WARNING_BYTES]);
 
-// If `to` is still empty, give it a range of indexes above `from_index` (ADR 0094). It has no history to
+// If `to` is still empty, give it a range of indexes above `from_index` (docs/design/sharding.md). It has no history to
 // lose then. The mount does not depend on that, but `warning` is set if the two ranges stay near.
 void client_handover_separate (const client_handover_t *self, uint64_t from_index,
                                char warning[CLIENT_HANDOVER_WARNING_BYTES]);

@@ -1,4 +1,4 @@
-// client_versions_parts - kept versions of a subtree that is in several groups (ADR 0099). It is not
+// client_versions_parts - kept versions of a subtree that is in several groups (docs/design/sharding.md). It is not
 // exported from the shared library.
 //
 // Each group answers for its own part, and names the mount points below the path. These functions follow

@@ -1,4 +1,4 @@
-// client_watch_gather - the writes that a merge keeps back until they contain whole transactions (ADR 0093).
+// client_watch_gather - the writes that a merge keeps back until they contain whole transactions (docs/design/sharding.md).
 // Pure. Python and JavaScript have the same module.
 //
 // An entry of a transaction across groups comes with a tie: its own ticket, and a group and a ticket for each

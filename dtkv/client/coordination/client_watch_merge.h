@@ -1,4 +1,4 @@
-// client_watch_merge - merges the streams of several groups into one watch (ADR 0093). Pure. Python and
+// client_watch_merge - merges the streams of several groups into one watch (docs/design/sharding.md). Pure. Python and
 // JavaScript have the same module.
 //
 // The watched tree is divided into parts, and each group that has some gets a lane: a stream, and the first

@@ -38,7 +38,7 @@ export interface ConnectOptions {
 
 /**
  * The options of every call. An option that is unknown, has the wrong type or cannot be honoured by the call is a
- * TypeError. The README lists the cases that give a warning instead.
+ * TypeError.
  */
 export interface CallOptions {
   /** The time limit for this call, in ms. */
@@ -56,8 +56,8 @@ export interface ReadOptions extends CallOptions {
 
 export interface WriteOptions extends CallOptions {
   /**
-   * Apply the write only while these locks are held, by any client; otherwise it fails with FENCED. `undefined` gives
-   * a warning and no guard, but is a TypeError once a tryLock of this store has failed.
+   * Apply the write only while these locks are held, by any client; otherwise it fails with FENCED. `undefined` is a
+   * TypeError, because a tryLock that has failed returns it.
    */
   guard?: { path: PathLike; token: number } | { path: PathLike; token: number }[];
   /** Create missing parent directories. Default: true. */

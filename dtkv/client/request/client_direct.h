@@ -1,5 +1,5 @@
 // client_direct - a synchronous call that sends its request and receives its reply itself, while
-// the I/O thread sleeps (docs/adr/0109-a-waiting-thread-borrows-the-connection.md).
+// the I/O thread sleeps (docs/design/clients.md).
 //
 // The caller borrows the loop for one request over a working link, and for one final reply to it.
 // It leaves everything else to the I/O thread, so it never runs a callback of the program.

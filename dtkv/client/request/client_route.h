@@ -22,7 +22,7 @@ static inline void client_route_call (dt_client_t *self, client_call_t *call, dt
 uint32_t client_route_group (dt_client_t *self, const client_call_t *call,
                              const dt_call_options_t *options, bool *follow);
 
-// Whether a write names a session by id, and so goes to that session's group instead (ADR 0095).
+// Whether a write names a session by id, and so goes to that session's group instead (docs/design/sharding.md).
 static inline bool client_route_stays (const dt_client_t *self, const client_call_t *call,
                                        const dt_call_options_t *options)
 {

@@ -2,7 +2,7 @@
 //
 // There are two implementations. The one with libzmq can encrypt, and libzmq's thread keeps reading
 // during a slow callback. The plain one has no thread, so a request and its reply cause no thread
-// switch (docs/adr/0026-a-client-in-the-loop-of-its-program.md). In a loop with an I/O thread,
+// switch (docs/design/clients.md). In a loop with an I/O thread,
 // client_standby.h reads it during a slow callback. Only closing blocks.
 //
 // A wire puts its descriptors into the epoll of its loop, and takes them out again: a forked child may

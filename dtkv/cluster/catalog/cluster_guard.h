@@ -1,4 +1,4 @@
-// cluster_guard - which changes of single groups would damage the cluster (ADR 0070). Pure.
+// cluster_guard - which changes of single groups would damage the cluster (docs/design/cluster.md). Pure.
 //
 // Each function returns true if the catalog forbids the change, and then writes the reason to `why`.
 

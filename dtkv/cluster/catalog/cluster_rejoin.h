@@ -1,4 +1,4 @@
-// cluster_rejoin - decides how a node that has lost its disk comes back (ADR 0132). Pure.
+// cluster_rejoin - decides how a node that has lost its disk comes back (docs/design/cluster.md). Pure.
 //
 // Such a node takes a new id, which is its configured one plus a multiple of a step. The ids with the
 // same remainder share a *seat*.

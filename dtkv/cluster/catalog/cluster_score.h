@@ -3,7 +3,7 @@
 // The imbalance of a cluster is a weighted sum, over its nodes and the measures, of the square of
 // what the node carries, in units of the average. A step that only evens out the cluster has to
 // lower the imbalance even if the sizes and loads are somewhat wrong. So no sequence of such steps
-// can return to where it began. ADR 0034 has the reasoning. Private to the planner.
+// can return to where it began. docs/design/cluster.md has the reasoning. Private to the planner.
 
 #ifndef CLUSTER_SCORE_H
 #define CLUSTER_SCORE_H

@@ -1,4 +1,4 @@
-// cross_admission - limits how many requests the coordinator works on at a time (ADR 0114).
+// cross_admission - limits how many requests the coordinator works on at a time (docs/design/sharding.md).
 //
 // A request that waits here takes only its own bytes, which the pool request-bytes counts. One that runs has
 // several copies of them, holds paths and fills the queues to other groups. The owners take turns, and the

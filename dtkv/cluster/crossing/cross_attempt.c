@@ -2,11 +2,11 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_by_id.h"
+#include "dtkv/cluster/crossing/cross_transaction.h"
 #include "dtkv/core/modules/cross/dtkv_spread.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_result.h"
 #include "raft/session/dtkv_session.h"
-#include "dtkv/cluster/crossing/cross_transaction.h"
 
 // Mount points that are nested deeper are learnt over the client's retries.
 enum { ATTEMPTS_MAX = 12 };

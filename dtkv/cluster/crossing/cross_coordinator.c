@@ -8,9 +8,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_by_id.h"
 #include "base/dt_memory.h"
+#include "dtkv/cluster/crossing/cross_transaction.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "raft/session/dtkv_helpers.h"
-#include "dtkv/cluster/crossing/cross_transaction.h"
 
 enum { TURN_TICKS = 8 * CROSS_TOUCH_TICKS }; // A lost nudge is noticed within this time.
 

@@ -1,4 +1,4 @@
-// cross_coordinator - carries out the requests of this node's clients that need several groups (ADR 0092).
+// cross_coordinator - carries out the requests of this node's clients that need several groups (docs/design/sharding.md).
 //
 // It also queues for a request of one group that a hold is in the way of. It keeps nothing that matters:
 // if the node dies, the groups finish or abort its transactions themselves (cross_orphans.h).

@@ -4,10 +4,10 @@
 // there, except those that say that this attempt did nothing.
 
 #include "base/dt_assert.h"
-#include "raft/session/dtkv_helpers.h"
-#include "raft/session/dtkv_result.h"
 #include "dtkv/cluster/crossing/cross_return.h"
 #include "dtkv/cluster/crossing/cross_transaction.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 #include "storage/log/log_entry.h"
 
 enum {

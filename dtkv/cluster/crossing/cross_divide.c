@@ -2,10 +2,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/cluster/crossing/cross_transaction.h"
 #include "dtkv/core/modules/cross/dtkv_piece.h"
 #include "dtkv/core/modules/cross/dtkv_spread.h"
 #include "raft/session/dtkv_helpers.h"
-#include "dtkv/cluster/crossing/cross_transaction.h"
 #include "transport/protocol/protocol_index.h"
 
 typedef struct {

@@ -1,10 +1,10 @@
 #include "dtkv/cluster/crossing/cross_figures.h"
 
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_visit.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/quota_sync.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "dtkv/core/ops/dtkv_visit.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define PAUSE_NS CLUSTER_MS (25) // From the start of a line's renewal to that of its next one.

@@ -1,4 +1,4 @@
-// cross_figures - the writes that wait for a group to renew its figures about quotas (ADR 0037).
+// cross_figures - the writes that wait for a group to renew its figures about quotas (docs/design/access.md).
 //
 // A principal has one line for each group. All writes in it share the next renewal, so the cost does not
 // grow with the number of writes that a full quota refuses.

@@ -8,8 +8,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "raft/session/dtkv_helpers.h"
 
 // The silence that ends a call. It doubles after a timeout, because older nodes get no grace.
 #define CALL_NS  CLUSTER_MS (1000)

@@ -15,10 +15,10 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_helpers.h"
-#include "raft/session/dtkv_result.h"
 #include "dtkv/cluster/crossing/cross_page.h"
 #include "raft/core/raft_room.h"
+#include "raft/session/dtkv_helpers.h"
+#include "raft/session/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum { ATTEMPTS_MAX = 6, HOPS_MAX = 4 };

@@ -1,4 +1,4 @@
-// cross_listing - answers a recursive list with one moment of all the groups that its page shows (ADR 0113).
+// cross_listing - answers a recursive list with one moment of all the groups that its page shows (docs/design/sharding.md).
 //
 // Pure: no clock, no sockets, no fibers. The functions correspond to those of cross_coordinator.h.
 

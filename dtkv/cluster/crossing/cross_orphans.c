@@ -4,8 +4,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_helpers.h"
 #include "raft/core/raft_room.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_holds.h"
 
 enum { QUIET_ROUNDS = 3 }; // An older coordinator touches its holds in every round.

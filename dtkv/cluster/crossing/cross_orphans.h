@@ -1,4 +1,4 @@
-// cross_orphans - ends the transactions across groups whose coordinator has fallen silent (ADR 0092).
+// cross_orphans - ends the transactions across groups whose coordinator has fallen silent (docs/design/sharding.md).
 //
 // A group's leader asks the home about each such hold. The home answers from its record, or else makes sure
 // that the transaction never commits. In the home, the leader has the other groups commit, and then drops the
@@ -8,8 +8,8 @@
 #define CROSS_ORPHANS_H
 
 #include "base/dt_by_id.h"
-#include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "dtkv/cluster/crossing/cross_port.h"
+#include "dtkv/core/modules/cross/dtkv_holds.h"
 
 #define CROSS_ORPHANS_ROUND_NS (250 * INT64_C (1000000))
 

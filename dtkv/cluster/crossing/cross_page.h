@@ -1,4 +1,4 @@
-// cross_page - puts one page of a recursive list together from the pages of several groups (ADR 0113).
+// cross_page - puts one page of a recursive list together from the pages of several groups (docs/design/sharding.md).
 //
 // It walks the subtree in order, and asks for a mounted directory when it gets there. So it needs only the
 // groups that the page shows. A count needs all of them, and so does a new moment (dtkv_moment.h). Pure.

@@ -1,4 +1,4 @@
-// cross_pause - holds back new writes across groups while a backup begins its snapshots (ADR 0097).
+// cross_pause - holds back new writes across groups while a backup begins its snapshots (docs/design/backups.md).
 //
 // Transactions that have begun are not affected. Nothing depends on the pause for its correctness. Pure.
 

@@ -6,11 +6,11 @@
 // no deadlock, and nobody is overtaken twice. A read takes this way only if cross_read.c has failed.
 
 #include "base/dt_assert.h"
+#include "dtkv/cluster/crossing/cross_transaction.h"
 #include "dtkv/core/modules/cross/dtkv_meters.h"
 #include "dtkv/core/modules/cross/dtkv_spread.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_result.h"
-#include "dtkv/cluster/crossing/cross_transaction.h"
 
 void cross_prepare_part (cross_coordinator_t *self, cross_transaction_t *transaction, size_t at)
 {

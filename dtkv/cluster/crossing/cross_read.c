@@ -1,4 +1,4 @@
-// Reads a batch or a transaction without holds (ADR 0113):
+// Reads a batch or a transaction without holds (docs/design/sharding.md):
 //
 //     READING --> CHECKING
 //
@@ -8,8 +8,8 @@
 // A round is judged only when all groups have answered. So a read that needs a dead group never takes a hold.
 
 #include "base/dt_assert.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/cross_transaction.h"
+#include "raft/session/dtkv_helpers.h"
 
 static void s_on_heard (void *argument, const cross_heard_t *heard);
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/cross_orphans.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/node/raft_node_inspect.h"
+#include "raft/session/dtkv_helpers.h"
 
 typedef struct {
     uint32_t group;

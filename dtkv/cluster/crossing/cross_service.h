@@ -1,4 +1,4 @@
-// cross_service - runs a node's part in transactions across groups (ADR 0092).
+// cross_service - runs a node's part in transactions across groups (docs/design/sharding.md).
 //
 // It is a group service (group_service.h), and the node's raft_relay_t. It connects the coordinator and the
 // search for orphans with the node. The order of calls is: cross_service_new, create the machines,

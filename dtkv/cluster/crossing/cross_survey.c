@@ -16,11 +16,11 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/cluster/crossing/cross_coordinator.h"
 #include "dtkv/core/ops/dtkv_request.h"
+#include "raft/core/raft_room.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_result.h"
-#include "dtkv/cluster/crossing/cross_coordinator.h"
-#include "raft/core/raft_room.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum { CLOSE_TICKS = 20 }; // A close waits for a second at most.

@@ -1,4 +1,4 @@
-// cross_survey - follows session_close, session_get and session_nodes into other groups (ADR 0095).
+// cross_survey - follows session_close, session_get and session_nodes into other groups (docs/design/sharding.md).
 //
 // It asks the session's home, and then every group that is mounted below it, for the session's guests.
 // Pure: no clock, no sockets, no fibers.

@@ -12,11 +12,11 @@
 #define CROSS_TRANSACTION_H
 
 #include "base/dt_by_id.h"
-#include "dtkv/core/modules/cross/dtkv_spread.h"
-#include "dtkv/core/tree/dtkv_rows.h"
 #include "dtkv/cluster/crossing/cross_coordinator.h"
 #include "dtkv/cluster/crossing/cross_listing.h"
 #include "dtkv/cluster/crossing/cross_survey.h"
+#include "dtkv/core/modules/cross/dtkv_spread.h"
+#include "dtkv/core/tree/dtkv_rows.h"
 
 typedef enum { READING, CHECKING, PREPARING, DECIDING, COMMITTING } cross_phase_t;
 typedef enum { NEW, ASKED, QUEUED, VOTED } cross_state_t;

@@ -1,4 +1,4 @@
-// feed_relay - what a group's leader does for one tap: it delivers parcels, and runs errands (ADR 0098).
+// feed_relay - what a group's leader does for one tap: it delivers parcels, and runs errands (docs/design/topics.md).
 //
 // A task is copied out of the store first, and is then carried out with steps alone. It keeps nothing that
 // matters, so it can be cut short, repeated, or run by two leaders at once.

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/home_internal.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "raft/session/dtkv_helpers.h"
 
 #define FRESH_NS  CLUSTER_MS (1000) // An older verdict is checked again while it is being used.
 #define COMMIT_NS CLUSTER_MS (1000) // An admitted write is applied within this time.

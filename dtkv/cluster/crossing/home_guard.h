@@ -1,4 +1,4 @@
-// home_guard - keeps a principal from escaping its quotas through other groups (ADR 0089).
+// home_guard - keeps a principal from escaping its quotas through other groups (docs/design/access.md).
 //
 // A path's home is the group to which the mount points lead from the first group. A write that adds
 // data anywhere else is refused if a quota covers the path at its home. The guard also judges the
@@ -11,8 +11,8 @@
 #ifndef HOME_GUARD_H
 #define HOME_GUARD_H
 
-#include "raft/session/machine/rules_board.h"
 #include "dtkv/cluster/reconciler/cluster_actor.h"
+#include "raft/session/machine/rules_board.h"
 
 typedef struct home_guard home_guard_t;
 

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/cluster/crossing/home_internal.h"
-#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "dtkv/core/machine/dtkv_machine.h"
+#include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_catalog.h"

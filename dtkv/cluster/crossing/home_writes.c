@@ -2,13 +2,13 @@
 
 #include <string.h>
 
+#include "dtkv/cluster/crossing/home_internal.h"
 #include "dtkv/core/modules/cross/dtkv_cross.h"
 #include "dtkv/core/modules/cross/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_visit.h"
-#include "dtkv/cluster/crossing/home_internal.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_quota.h"
 

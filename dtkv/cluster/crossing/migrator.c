@@ -3,13 +3,13 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cluster/crossing/cross_pause.h"
+#include "dtkv/cluster/crossing/migrator_internal.h"
+#include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "dtkv/cluster/crossing/cross_pause.h"
-#include "dtkv/cluster/crossing/migrator_internal.h"
-#include "dtkv/core/machine/dtkv_machine.h"
-#include "dtkv/cluster/reconciler/cluster_messages.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_operation.h"
 

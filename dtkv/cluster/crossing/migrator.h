@@ -1,4 +1,4 @@
-// migrator - carries out the moves of subtrees for the groups that a node leads (ADR 0038).
+// migrator - carries out the moves of subtrees for the groups that a node leads (docs/design/sharding.md).
 //
 // It is a group service (group_service.h). It keeps nothing that matters in memory: each decision is an
 // entry in the log of a group (dtkv/core/modules/migration/dtkv_step.h), so the next leader continues the move.

@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/cluster/crossing/migrator_internal.h"
-#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "dtkv/core/machine/dtkv_machine.h"
+#include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -5,9 +5,9 @@
 
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/cluster/crossing/feed_relay.h"
 #include "dtkv/cluster/crossing/migrator_internal.h"
+#include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define PAUSE_MIN_NS  CLUSTER_MS (2)   // After a failure. It doubles each time,

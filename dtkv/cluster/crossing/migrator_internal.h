@@ -6,11 +6,11 @@
 #ifndef MIGRATOR_INTERNAL_H
 #define MIGRATOR_INTERNAL_H
 
+#include "dtkv/cluster/crossing/group_service.h"
+#include "dtkv/cluster/crossing/migrator.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/modules/migration/dtkv_step.h"
 #include "dtkv/core/modules/topics/dtkv_taps.h"
-#include "dtkv/cluster/crossing/group_service.h"
-#include "dtkv/cluster/crossing/migrator.h"
 
 typedef struct migrator_job migrator_job_t;
 typedef void (migrator_job_fn) (migrator_job_t *job);

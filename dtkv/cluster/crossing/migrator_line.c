@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/cluster/crossing/migrator_internal.h"
 #include "dtkv/core/machine/dtkv_machine.h"
+#include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_code.h"

@@ -6,10 +6,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/modules/migration/dtkv_export.h"
-#include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/cluster/crossing/migrator_internal.h"
 #include "dtkv/cluster/crossing/migrator_pace.h"
+#include "dtkv/core/modules/migration/dtkv_export.h"
+#include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -7,9 +7,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/cluster/crossing/migrator_internal.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "dtkv/cluster/crossing/migrator_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 

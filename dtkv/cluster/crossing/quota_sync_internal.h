@@ -11,9 +11,9 @@
 #ifndef QUOTA_SYNC_INTERNAL_H
 #define QUOTA_SYNC_INTERNAL_H
 
-#include "dtkv/core/modules/quotas/dtkv_exchange.h"
 #include "dtkv/cluster/crossing/group_service.h"
 #include "dtkv/cluster/crossing/quota_sync.h"
+#include "dtkv/core/modules/quotas/dtkv_exchange.h"
 
 // A group here was asked for its usage by a group that it does not know about.
 typedef struct {

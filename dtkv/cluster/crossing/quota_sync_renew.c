@@ -7,11 +7,11 @@
 // Nothing depends on a renewal for its correctness, so a group that does not answer is passed over.
 
 #include "base/dt_assert.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/cluster/crossing/quota_sync_internal.h"
-#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "dtkv/core/machine/dtkv_machine.h"
 #include "raft/node/raft_node_inspect.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 
 #define RENEWAL_NS CLUSTER_MS (4000)

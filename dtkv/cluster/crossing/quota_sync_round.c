@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/dt_sorted.h"
-#include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/cluster/crossing/quota_sync_internal.h"
-#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/cluster/reconciler/cluster_messages.h"
+#include "dtkv/core/machine/dtkv_machine.h"
+#include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 

@@ -10,10 +10,10 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "raft/session/machine/rules_edition.h"
 #include "dtkv/cluster/reconciler/cluster_actor.h"
 #include "dtkv/cluster/reconciler/cluster_founding.h"
 #include "dtkv/cluster/reconciler/cluster_report.h"
+#include "raft/session/machine/rules_edition.h"
 
 #define CLUSTER_MS(count) (INT64_C (1000000) * (count))
 

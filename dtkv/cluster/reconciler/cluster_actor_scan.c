@@ -7,9 +7,9 @@
 
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/cluster/reconciler/reconciler.h"
+#include "dtkv/core/machine/dtkv_machine.h"
+#include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"

@@ -1,4 +1,4 @@
-// The node applies cluster_guard.h and cluster_removal.h to what it knows (ADR 0070).
+// The node applies cluster_guard.h and cluster_removal.h to what it knows (docs/design/cluster.md).
 
 #include <stdio.h>
 #include <string.h>

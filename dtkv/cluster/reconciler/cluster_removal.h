@@ -1,4 +1,4 @@
-// cluster_removal - whether a node may give up its replica of a group (ADR 0070). Pure.
+// cluster_removal - whether a node may give up its replica of a group (docs/design/cluster.md). Pure.
 //
 // A member keeps a group that is mounted or takes part in a move. The node judges that by its own
 // replicas and by its copy of the catalog. Either of them is enough to forbid the removal.

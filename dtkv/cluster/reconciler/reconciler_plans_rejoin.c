@@ -1,4 +1,4 @@
-// Replaces the nodes that have come back with another data directory (ADR 0132).
+// Replaces the nodes that have come back with another data directory (docs/design/cluster.md).
 //
 // The node that runs in a seat replaces the others of that seat. This one rule also covers a second
 // loss during the plan, and the return of the old disk.

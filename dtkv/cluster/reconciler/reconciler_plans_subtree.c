@@ -1,4 +1,4 @@
-// A plan that moves a subtree. The source's leader carries out the move (docs/adr/0038). The plan only
+// A plan that moves a subtree. The source's leader carries out the move (docs/design/sharding.md). The plan only
 // starts, follows and cancels it, and keeps no state of its own: the source knows the move by a token
 // that every reconciler derives from the plan.
 

@@ -1,7 +1,7 @@
 #include "dtkv/core/machine/machine_past.h"
 
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/machine/dtkv_machine.h"
+#include "raft/session/dtkv_helpers.h"
 
 enum { HISTORY_BYTES_MAX = 1024 * 1024 * 1024 }; // Of a replay.
 

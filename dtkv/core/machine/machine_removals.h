@@ -1,4 +1,4 @@
-// machine_removals - guards against removals that are expensive because of `%types` (ADR 0117).
+// machine_removals - guards against removals that are expensive because of `%types` (docs/design/store.md).
 //
 // Most removals are quick and free space, so a node neither weighs nor refuses them. The machine notes
 // here where that is not true, for the threads that admit writes. Nothing here is replicated.

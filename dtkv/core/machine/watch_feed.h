@@ -3,10 +3,10 @@
 #ifndef WATCH_FEED_H
 #define WATCH_FEED_H
 
-#include "dtkv/core/watch/dtkv_watch.h"
-#include "raft/session/machine/rules_board.h"
-#include "raft/machine/raft_feed.h"
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/watch/dtkv_watch.h"
+#include "raft/machine/raft_feed.h"
+#include "raft/session/machine/rules_board.h"
 
 // Create the feed and its watcher. The store, which needs a history, and the rules are borrowed.
 raft_feed_t *watch_feed_new (const dtkv_watches_options_t *options, dtkv_store_t *store,

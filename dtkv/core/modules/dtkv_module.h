@@ -1,4 +1,4 @@
-// dtkv_module - the duties of a feature that keeps state beside the tree (ADR 0121).
+// dtkv_module - the duties of a feature that keeps state beside the tree (docs/design/store.md).
 //
 // A module names every duty in its row, with NULL for those that it does not have. The compiler counts
 // them. A module without state changes no digest, snapshot or page, so older programs can work with it.

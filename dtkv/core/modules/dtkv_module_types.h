@@ -4,8 +4,8 @@
 #define DTKV_MODULE_TYPES_H
 
 #include "dtkv/core/ops/dtkv_ops.h"
-#include "raft/session/dtkv_record.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/session/dtkv_record.h"
 
 typedef struct dtkv_store dtkv_store_t;                 // dtkv_store_private.h
 typedef struct dtkv_store_options dtkv_store_options_t; // dtkv_store.h

@@ -8,8 +8,8 @@
 #define DTKV_ACCESS_CHANGES_H
 
 #include "base/dt_buffer.h"
-#include "raft/session/dtkv_access.h"
 #include "raft/machine/raft_pacer.h"
+#include "raft/session/dtkv_access.h"
 
 // Append the changes in words. Nothing is appended if there are none. `pacer` may be NULL.
 void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before,

@@ -5,11 +5,11 @@
 #include "base/dt_escape.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_patch.h"
-#include "raft/session/dtkv_rules.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
-#include "raft/session/dtkv_internal.h"
 #include "dtkv/core/tree/dtkv_node.h"
+#include "raft/session/dtkv_internal.h"
 #include "raft/session/dtkv_result.h"
+#include "raft/session/dtkv_rules.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum { NUMBER_BYTES = 20 };

@@ -38,12 +38,12 @@
 #include "base/dt_buffer.h"
 #include "base/dt_calendar.h"
 #include "dtkv/core/ops/dtkv_act.h"
-#include "raft/session/dtkv_limits.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_range.h"
 #include "raft/machine/dt_machine.h"
-#include "transport/protocol/msgpack_cursor.h"
+#include "raft/session/dtkv_limits.h"
+#include "raft/session/dtkv_path.h"
 #include "raft/session/session_ops.h"
+#include "transport/protocol/msgpack_cursor.h"
 
 // An entry that was applied.
 typedef struct {

@@ -1,4 +1,4 @@
-// dtkv_caller - the sessions of a request, as a group other than their home sees them (ADR 0095).
+// dtkv_caller - the sessions of a request, as a group other than their home sees them (docs/design/sharding.md).
 //
 // A part of a transaction across groups runs under a guest of the client's session, and attaches keys to
 // guests. The trial finds out what is the client's own. The hold keeps that, so the commit does the same.

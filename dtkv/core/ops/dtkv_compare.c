@@ -3,9 +3,9 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/tree/dtkv_owner.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_owner.h"
 #include "raft/session/dtkv_result.h"
 
 // Of what a condition holds, where the body, the list and the item are arrays already and the

@@ -13,10 +13,10 @@
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "dtkv/core/tree/dtkv_stays.h"
 #include "dtkv/core/tree/dtkv_tie.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_past.h"
 

@@ -1,4 +1,4 @@
-// dtkv_diff_part - one group's share of a diff that covers the whole tree (ADR 0094).
+// dtkv_diff_part - one group's share of a diff that covers the whole tree (docs/design/sharding.md).
 //
 // The past of a subtree is spread over the groups that have held parts of it. A group answers for its own
 // history, and refers the client to the other parts. A referral has a path, a group and a ticket, which

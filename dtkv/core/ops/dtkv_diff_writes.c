@@ -1,8 +1,8 @@
 #include "dtkv/core/ops/dtkv_diff_writes.h"
 
 #include "dtkv/core/modules/versions/dtkv_versions.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_focus.h"
+#include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_past.h"

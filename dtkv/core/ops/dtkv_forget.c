@@ -1,6 +1,6 @@
 // forget: the history up to an entry is dropped, on all nodes alike, whatever each still had of it.
 //
-// With the index 0 and a path it is an erasure (ADR 0168). Below feature level 13 the path is ignored, as
+// With the index 0 and a path it is an erasure (docs/design/history.md). Below feature level 13 the path is ignored, as
 // older nodes do, and the index 0 gets COMPACTED. Likewise, only from that level on does a compaction of the
 // etcd gateway spare the past, which the group's other keys share.
 

@@ -1,11 +1,11 @@
-// history_seek: finds a past write by its age, or by the number of later writes (ADR 0064).
+// history_seek: finds a past write by its age, or by the number of later writes (docs/design/etcd.md).
 //
 // Indexes cannot be subtracted to count writes, because most entries may change nothing at the path.
 // So the history is read backwards, one page for each request.
 
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_history_dates.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { PAGE_EVENTS = 20000 }; // A page ends with the entry that reaches this number.

@@ -4,9 +4,9 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_erasures.h"
 #include "dtkv/core/tree/dtkv_switches.h"
+#include "raft/session/dtkv_cost.h"
 
 void dtkv_moment_add (dt_buffer_t *moment, uint32_t group, uint64_t index)
 {

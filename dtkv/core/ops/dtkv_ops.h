@@ -32,10 +32,10 @@ typedef struct {
     uint64_t ranged_left;   // values of ranges it may still remove
     uint64_t work_ms_max;   // Of a transaction or patch (dtkv_work_limit); 0: no limit.
     // If it is not NULL, a refusal by a quota that spans groups sets it. The write must then change
-    // nothing and end with DTKV_OVER_QUOTA, because it is repeated with new figures (ADR 0037).
+    // nothing and end with DTKV_OVER_QUOTA, because it is repeated with new figures (docs/design/access.md).
     bool *needs_figures;
-    bool removes_any_number; // Those two limits do not apply to removals (ADR 0041).
-    bool has_wall_timers;    // A timer that is given a time keeps it, instead of a delay (ADR 0065).
+    bool removes_any_number; // Those two limits do not apply to removals (docs/design/store.md).
+    bool has_wall_timers;    // A timer that is given a time keeps it, instead of a delay (docs/design/raft.md).
     bool has_level_11;    // As in dtkv_agreed_t.
     bool has_taps;           // The source of a feed that is set now will get taps (dtkv_feed_span.h).
     struct dtkv_types *types; // Keeps the types of keys; NULL if the level is too low.

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_access_tree.h"
 #include "raft/session/dtkv_access_text.h"
 #include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_operation.h"
-#include "dtkv/core/tree/dtkv_access_tree.h"
 
 static bool s_equal (msgpack_slice_t name, const void *data, size_t bytes)
 {

@@ -10,8 +10,8 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_transact.h"
 #include "dtkv/core/ops/dtkv_types.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_patch.h"
 

@@ -237,7 +237,7 @@ static int s_judge_quota (const dtkv_permit_t *self, const dtkv_place_t *place)
                                     place->right_bytes);
 }
 
-// --- the narrow rights (ADR 0085) ----------------------------------------------------------------
+// --- the narrow rights (docs/design/access.md) ----------------------------------------------------------------
 
 static bool s_may (const dtkv_permit_t *self, uint32_t rights, const dtkv_path_t *path,
                    size_t bytes)

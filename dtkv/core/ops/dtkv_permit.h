@@ -11,8 +11,8 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/ops/dtkv_request.h"
-#include "raft/session/access_permit.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "raft/session/access_permit.h"
 
 // 0, or the code to answer: DTKV_DENIED; of what is put below `@access` DTKV_CLIENT_REQ_ERROR and
 // DTKV_VALUE_TOO_LONG.

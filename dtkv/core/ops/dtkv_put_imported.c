@@ -1,4 +1,4 @@
-// put_imported: put_attached for a key that is copied from another store, and keeps its version (ADR 0064).
+// put_imported: put_attached for a key that is copied from another store, and keeps its version (docs/design/etcd.md).
 
 #include <string.h>
 

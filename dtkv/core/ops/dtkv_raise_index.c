@@ -1,4 +1,4 @@
-// raise_index: the group's index jumps ahead, and the history before the new index is discarded (ADR 0060).
+// raise_index: the group's index jumps ahead, and the history before the new index is discarded (docs/design/etcd.md).
 //
 // Only the offset between log positions and indexes changes here. The store derives its applied index
 // from the offset when the entry ends.

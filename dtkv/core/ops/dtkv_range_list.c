@@ -6,9 +6,9 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_erasures.h"
 #include "dtkv/core/tree/dtkv_past.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 

@@ -163,7 +163,7 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
     return code;
 }
 
-// A large removal visits the leaves, and at worst the directories and temporary keys (ADR 0041).
+// A large removal visits the leaves, and at worst the directories and temporary keys (docs/design/store.md).
 static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t *request)
 {
     const dtkv_directory_t *directory =

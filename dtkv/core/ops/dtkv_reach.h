@@ -1,4 +1,4 @@
-// dtkv_reach - the mount points that an operation meets below its own path (ADR 0096).
+// dtkv_reach - the mount points that an operation meets below its own path (docs/design/sharding.md).
 //
 // A remove, a move, a patch or a recursive list in a transaction may *reach* other groups from the group of
 // its path. The coordinator sends along the *routes* by which it has divided it, and each group compares

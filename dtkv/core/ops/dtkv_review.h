@@ -1,4 +1,4 @@
-// dtkv_review - brings all that outlives a request into line with the access rules (ADR 0086).
+// dtkv_review - brings all that outlives a request into line with the access rules (docs/design/access.md).
 //
 //     change feeds          stop, or start again
 //     held timers           become due if their principal has its permission again
@@ -12,8 +12,8 @@
 #define DTKV_REVIEW_H
 
 #include "dtkv/core/ops/dtkv_act.h"
-#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "raft/session/dtkv_session.h"
 
 // A lock or an owned key that expires so soon keeps its deadline, because its client counts on that.
 enum { DTKV_REVIEW_GRACE_MS = 60000 };

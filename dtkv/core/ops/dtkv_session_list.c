@@ -40,7 +40,8 @@ static uint64_t s_count_keys (const void *tree, const dtkv_session_t *session)
 
 static session_view_t s_view (const dtkv_view_t *view)
 {
-    return (session_view_t){view->sessions, view->own_access, view->now_ms, s_count_keys, view->tree};
+    return (session_view_t){view->sessions, view->own_access, view->now_ms, s_count_keys,
+                            view->tree};
 }
 
 static void s_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -186,7 +187,8 @@ static int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *requ
     const session_view_t sessions = s_view (view);
     session_ops_describe (&sessions, session, 0, reply);
     s_write_nodes (view, request,
-                   confined && dtkv_principal_is_shared (session->principal) ? permit : NULL, reply);
+                   confined && dtkv_principal_is_shared (session->principal) ? permit : NULL,
+                   reply);
     return DTKV_SUCCESS;
 }
 

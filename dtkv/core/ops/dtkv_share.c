@@ -117,7 +117,7 @@ static int s_compare_paths (const void *one, const void *other)
 }
 
 static session_share_t s_share_of_table (const dtkv_tree_t *tree, const dtkv_principal_t *who,
-                                   protocol_pool_t pool, session_share_t whole)
+                                         protocol_pool_t pool, session_share_t whole)
 {
     dt_buffer_t collected = {0};
     dtkv_access_each_grant (tree->access, who, s_collect_path, &collected);
@@ -145,15 +145,17 @@ static session_share_t s_share_of_table (const dtkv_tree_t *tree, const dtkv_pri
         }
     }
     dt_buffer_deinit (&collected);
-    return (session_share_t){used, is_table ? protocol_ledger_share (pool, whole.limit, whole.used, used)
-                             : left == UINT64_MAX ? whole.limit
-                                                  : used + left};
+    return (session_share_t){used, is_table
+                                       ? protocol_ledger_share (pool, whole.limit, whole.used, used)
+                                   : left == UINT64_MAX ? whole.limit
+                                                        : used + left};
 }
 
 static session_share_t s_whole_table (const dtkv_tree_t *tree, const dtkv_limits_t *limits,
-                                protocol_pool_t pool)
+                                      protocol_pool_t pool)
 {
-    return (session_share_t){s_count (tree, pool, (msgpack_slice_t){0}), s_size (tree, pool, limits)};
+    return (session_share_t){s_count (tree, pool, (msgpack_slice_t){0}),
+                             s_size (tree, pool, limits)};
 }
 
 static bool s_is_team (const dtkv_tree_t *tree, const dtkv_principal_t *who)
@@ -271,7 +273,7 @@ int dtkv_share_judge (const dtkv_context_t *self, protocol_pool_t pool, const dt
         return code;
     }
     return session_share_judge (s_share_of_table (self->tree, self->who, pool, whole), pool,
-                    PROTOCOL_REASON_OVER_SHARE, self->why);
+                                PROTOCOL_REASON_OVER_SHARE, self->why);
 }
 
 // --- sessions ------------------------------------------------------------------------------------
@@ -365,7 +367,7 @@ static uint64_t s_leases_size (const dtkv_sessions_t *sessions, uint64_t team)
 
 // Readers have a pool of their own, so their leases take nothing from a gateway.
 static session_share_t s_share_of_leases (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
-                                    const s_payer_t *payers, const dtkv_principal_t *who)
+                                          const s_payer_t *payers, const dtkv_principal_t *who)
 {
     const uint64_t team = s_team (tree, who);
     uint64_t total = 0;
@@ -384,7 +386,8 @@ static session_share_t s_share_of_leases (const dtkv_tree_t *tree, const dtkv_se
     const uint64_t size = s_leases_size (sessions, team);
     return team == TEAM_UNKNOWN
                ? (session_share_t){total, size}
-               : (session_share_t){used, protocol_ledger_share (PROTOCOL_POOL_LEASES, size, total, used)};
+               : (session_share_t){used,
+                                   protocol_ledger_share (PROTOCOL_POOL_LEASES, size, total, used)};
 }
 
 int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
@@ -409,7 +412,7 @@ int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sess
 typedef struct {
     const dtkv_view_t *view;
     session_share_t tables[PROTOCOL_POOLS]; // Of the pools that count what is stored at a path.
-    s_payer_t *payers;                // Owned.
+    s_payer_t *payers;                      // Owned.
     dt_buffer_t rows;
     uint32_t count;
 } s_report_t;
@@ -444,8 +447,8 @@ static void s_report_all (s_report_t *self)
               (session_share_t){sessions->count - sessions->shared, limits->sessions_max});
     s_report (self, NULL, PROTOCOL_POOL_LEASES,
               (session_share_t){sessions->shared, self->view->tree->has_shares
-                                                ? s_leases_size (sessions, TEAM_UNKNOWN)
-                                                : limits->sessions_max});
+                                                      ? s_leases_size (sessions, TEAM_UNKNOWN)
+                                                      : limits->sessions_max});
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
         s_report (self, NULL, pool, self->tables[pool]);
     }
@@ -460,17 +463,17 @@ static void s_report_principal (s_report_t *self, const dtkv_principal_t *who)
     if (share.used > 0) {
         const uint64_t size = sessions->limits->session_all_bytes_max;
         const uint64_t kept = dtkv_session_owners_at (&sessions->owners, who->number)->bytes;
-        s_report (
-            self, who, PROTOCOL_POOL_KEPT_BYTES,
-            (session_share_t){kept, protocol_ledger_share (PROTOCOL_POOL_KEPT_BYTES, size - size / 4,
-                                                     sessions->bytes, kept)});
+        s_report (self, who, PROTOCOL_POOL_KEPT_BYTES,
+                  (session_share_t){kept, protocol_ledger_share (PROTOCOL_POOL_KEPT_BYTES,
+                                                                 size - size / 4, sessions->bytes,
+                                                                 kept)});
     }
     s_report (self, who, PROTOCOL_POOL_HOLD_BYTES,
               (session_share_t){dtkv_holds_memory_of (&tree->cross->holds, who->number),
-                          dtkv_holds_share (&tree->cross->holds, who->number)});
+                                dtkv_holds_share (&tree->cross->holds, who->number)});
     s_report (self, who, PROTOCOL_POOL_OUTBOX_BYTES,
               (session_share_t){dtkv_taps_bytes_of (&tree->topics->taps, who->number),
-                          dtkv_taps_share (&tree->topics->taps, who->number)});
+                                dtkv_taps_share (&tree->topics->taps, who->number)});
     if (dtkv_session_owners_count (&sessions->owners, DTKV_SESSION_SHARED | who->number) > 0) {
         s_report (self, who, PROTOCOL_POOL_LEASES,
                   s_share_of_leases (tree, sessions, self->payers, who));
@@ -499,10 +502,11 @@ static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *requ
     }
     const dtkv_topic_sums_t *sums = &tree->topics->sums;
     const uint64_t copied_max = tree->topics->copied_bytes_max;
-    report.tables[PROTOCOL_POOL_JOBS] = (session_share_t){sums->jobs_and_takes, PROTOCOL_GROUP_JOBS_MAX};
+    report.tables[PROTOCOL_POOL_JOBS] =
+        (session_share_t){sums->jobs_and_takes, PROTOCOL_GROUP_JOBS_MAX};
     report.tables[PROTOCOL_POOL_COPIES] =
-        (session_share_t){sums->copied_bytes,
-                    dtkv_least (copied_max ? copied_max : UINT64_MAX, DTKV_GROUP_COPIED_BYTES_MAX)};
+        (session_share_t){sums->copied_bytes, dtkv_least (copied_max ? copied_max : UINT64_MAX,
+                                                          DTKV_GROUP_COPIED_BYTES_MAX)};
     report.tables[PROTOCOL_POOL_TOPIC_MEMORY] =
         (session_share_t){tree->root->topic_use.memory, PROTOCOL_USAGE_NONE};
     uint64_t at = request->session.first_principal;

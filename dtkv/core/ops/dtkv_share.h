@@ -1,4 +1,4 @@
-// dtkv_share - a principal's shares of the tables of a group (protocol_ledger.h, ADR 0082).
+// dtkv_share - a principal's shares of the tables of a group (protocol_ledger.h, docs/design/access.md).
 //
 // Sessions count for the principal that has them. An entry of any other table has a path, and counts for
 // each principal that was granted more than reading there. So no owner is stored with it.

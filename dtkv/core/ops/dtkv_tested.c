@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/protocol_index.h"
 
 typedef struct {

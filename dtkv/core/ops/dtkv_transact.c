@@ -323,7 +323,7 @@ int dtkv_transact_continue (dtkv_transact_t *self, dtkv_context_t *context)
 }
 
 // Whether a transaction is one step of a large restore by release 0.2.0 or 0.3.0. Those write `%types` in
-// a later step, and stop if that key has changed meanwhile (ADR 0073). A step has removals without flags in
+// a later step, and stop if that key has changed meanwhile (docs/design/store.md). A step has removals without flags in
 // descending order, and then writes in ascending order. The conditions name the same paths in the same
 // order. Only a write can lack one, because it may replace what was removed.
 static bool s_is_restore_step (msgpack_cursor_t conditions)

@@ -7,9 +7,9 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/tracks/dtkv_tracks.h"
 #include "dtkv/core/ops/dtkv_types_private.h"
+#include "dtkv/core/tree/dtkv_walk.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/protocol_types.h"
 
 // All but the last decide results, so they are a part of the state machine. The work also bounds the

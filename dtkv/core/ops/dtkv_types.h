@@ -1,10 +1,10 @@
-// dtkv_types - keeps the `%types` keys right when keys are moved or removed (ADR 0073).
+// dtkv_types - keeps the `%types` keys right when keys are moved or removed (docs/design/store.md).
 //
 // An entry reads the types of a directory once, when it first moves or removes a key there, and changes
 // them in memory. They are written when the entry has succeeded, unless the entry has itself written or
 // removed one of that directory's `%types` keys.
 //
-// From level 12 on (ADR 0117), an entry that only removes keys from a directory with large types does not
+// From level 12 on (docs/design/store.md), an entry that only removes keys from a directory with large types does not
 // read those. It cuts the names out of the parts that list them.
 //
 // Below feature level 11 there is no such object, so all functions but the last two accept NULL.

@@ -1,4 +1,4 @@
-// Refuses a value that does not fit its key's type (ADR 0118).
+// Refuses a value that does not fit its key's type (docs/design/store.md).
 
 #include <stdlib.h>
 #include <string.h>

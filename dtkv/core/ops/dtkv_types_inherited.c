@@ -4,8 +4,8 @@
 
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_types_private.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_helpers.h"
 
 // The children of a list that a move looks at for a mark. It is a part of the state machine.
 enum { LENDERS_MAX = 8 };

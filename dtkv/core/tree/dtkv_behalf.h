@@ -1,12 +1,12 @@
 // dtkv_behalf - whether the store may still act for a principal whose request has long been answered
-// (ADR 0086). dtkv_review.h ends what it may no longer do.
+// (docs/design/access.md). dtkv_review.h ends what it may no longer do.
 
 #ifndef DTKV_BEHALF_H
 #define DTKV_BEHALF_H
 
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_session.h"
-#include "dtkv/core/tree/dtkv_tree.h"
 
 // The rules by which a tree's entries judge that, or NULL if they do not.
 static inline const dtkv_access_t *dtkv_behalf_rules (const dtkv_tree_t *tree)

@@ -4,8 +4,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_temporary.h"
+#include "raft/session/dtkv_path.h"
 
 enum { HEAP_MIN = 16 };
 

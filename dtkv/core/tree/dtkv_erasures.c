@@ -1,9 +1,9 @@
 #include "dtkv/core/tree/dtkv_erasures.h"
 
+#include "raft/machine/raft_pacer.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_path.h"
-#include "raft/machine/raft_pacer.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_code.h"
 

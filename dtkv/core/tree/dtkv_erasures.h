@@ -1,4 +1,4 @@
-// dtkv_erasures - the paths whose earlier values no read may show any more (ADR 0168).
+// dtkv_erasures - the paths whose earlier values no read may show any more (docs/design/history.md).
 //
 // An erasure has a path and an index. It hides the events at and below the path that came before the index.
 // The events stay in the history, so each read of the past has to ask here. The list is replicated, and is

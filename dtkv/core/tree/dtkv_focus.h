@@ -1,4 +1,4 @@
-// dtkv_focus - what the history of a store that replays the past records (ADR 0167).
+// dtkv_focus - what the history of a store that replays the past records (docs/design/history.md).
 //
 // It has the changes in a few subtrees, those of the directories and mount points above them, and those of the
 // types in these directories. It also knows the writer and the time of each such change, which removals lack.

@@ -2,10 +2,10 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
-#include "raft/session/dtkv_cost.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_helpers.h"
 
 // Forget the subtree, whose top the caller has taken.
 static void s_close (dtkv_hidden_t *self)

@@ -16,8 +16,8 @@
 
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_node.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_used.h"
+#include "raft/session/dtkv_path.h"
 
 struct dtkv_tree;
 

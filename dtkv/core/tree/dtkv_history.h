@@ -9,7 +9,7 @@
 //
 // A large image is stored once, though two events show it (dtkv_history_images.h).
 //
-// The events of a large removal get their positions at once, but are recorded later (ADR 0112). This
+// The events of a large removal get their positions at once, but are recorded later (docs/design/store.md). This
 // backlog is invisible to readers, because dtkv_history_at records what it is asked for.
 
 #ifndef DTKV_HISTORY_H

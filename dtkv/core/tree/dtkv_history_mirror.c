@@ -5,8 +5,8 @@
 #include "base/dt_assert.h"
 #include "base/dt_copy.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_history_chunk.h"
+#include "raft/session/dtkv_helpers.h"
 
 enum { EVENTS_START = 256 };
 

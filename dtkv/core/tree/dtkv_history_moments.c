@@ -1,10 +1,10 @@
 #include "dtkv/core/tree/dtkv_history_moments.h"
 
 #include "base/dt_planted.h"
+#include "dtkv/core/tree/dtkv_tie.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_path.h"
-#include "dtkv/core/tree/dtkv_tie.h"
 
 // Two groups can commit two transactions in opposite orders. This is how far apart that is looked for.
 enum { OVERTAKING_MS = 60000 };

@@ -8,7 +8,7 @@
 // Nothing stands below a mount point, so none is below another: of all that come before a path in
 // the order of paths only the last can be above it.
 //
-// The index also has the group's borders (ADR 0091), which are not nodes. A left area is a subtree that
+// The index also has the group's borders (docs/design/sharding.md), which are not nodes. A left area is a subtree that
 // lives elsewhere, except for the enclaves in it, which the group serves. Each enclave is strictly
 // inside a left area, and borders of one kind do not nest. Unlike mount points, borders are replicated
 // state of their own, and are saved with the migration (dtkv_migration.h).

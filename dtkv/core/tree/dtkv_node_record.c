@@ -3,15 +3,15 @@
 // Without the depth and the lengths.
 static inline dtkv_node_record_t s_fields (const dtkv_node_t *node)
 {
-    return (dtkv_node_record_t) {.flags = (uint8_t) node->flags,
-                                 .create_index = node->create_index,
-                                 .modify_index = node->modify_index,
-                                 .version = node->version,
-                                 .child_version = dtkv_node_child_version (node),
-                                 .create_ms = node->create_ms,
-                                 .modify_ms = node->modify_ms,
-                                 .writer = node->writer,
-                                 .lifetime = dtkv_node_lifetime (node)};
+    return (dtkv_node_record_t){.flags = (uint8_t) node->flags,
+                                .create_index = node->create_index,
+                                .modify_index = node->modify_index,
+                                .version = node->version,
+                                .child_version = dtkv_node_child_version (node),
+                                .create_ms = node->create_ms,
+                                .modify_ms = node->modify_ms,
+                                .writer = node->writer,
+                                .lifetime = dtkv_node_lifetime (node)};
 }
 
 static uint64_t s_value_hash (const dtkv_node_t *node)

@@ -3,8 +3,8 @@
 #ifndef DTKV_OWNER_H
 #define DTKV_OWNER_H
 
-#include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "raft/session/dtkv_session.h"
 
 // From feature level 11 on, a key that is attached to a guest shows the id that the program has chosen.
 // An assigned id would be taken for another session of this group, so the guest's id stays then.

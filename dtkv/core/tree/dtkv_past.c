@@ -5,8 +5,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_event_order.h"
+#include "raft/session/dtkv_cost.h"
 
 enum { AHEAD = 8 }; // This many events are on their way into the cache.
 

@@ -9,9 +9,9 @@
 
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_history_moments.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_range.h"
 #include "raft/machine/raft_pacer.h"
+#include "raft/session/dtkv_path.h"
 
 // A child that was changed. What was there before the first change was there at the index; what is
 // there after the last one is there now. In the past of a subtree, each event has an item of its own.

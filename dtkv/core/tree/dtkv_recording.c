@@ -4,10 +4,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_focus.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_cost.h"
 
 enum {
     RECORDED_AHEAD = 8, // A loop that records events fetches the node that is this far ahead.

@@ -1,4 +1,4 @@
-// dtkv_removal - takes a subtree or a range out of the tree without visiting its nodes (ADR 0041).
+// dtkv_removal - takes a subtree or a range out of the tree without visiting its nodes (docs/design/store.md).
 //
 // Everything that others can observe is exact at once: lookups, listings, counts and the digest. The
 // sums come from the directories and from the tallies of their leaves (dtkv_tally.h). The removal

@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
+#include "dtkv/core/tree/dtkv_tie.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_path.h"
-#include "dtkv/core/tree/dtkv_tie.h"
 
 bool dtkv_event_mounts (const dtkv_event_t *event)
 {

@@ -1,4 +1,4 @@
-// dtkv_sweep - nodes that have been removed from the tree, but are not freed yet (ADR 0039).
+// dtkv_sweep - nodes that have been removed from the tree, but are not freed yet (docs/design/store.md).
 //
 // A large removal takes its nodes out of their directory, the digest and the counts at once
 // (dtkv_removal.h). What is slow is left for later, in slices: taking them out of the hash table and

@@ -4,8 +4,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_index.h"
 

@@ -69,7 +69,7 @@ const dtkv_switch_t *dtkv_switches_next (const dtkv_switches_t *self, const uint
 const dtkv_switch_t *dtkv_switches_last_arrival (const dtkv_switches_t *self, const uint8_t *path,
                                                  size_t bytes, uint64_t until);
 
-// Whether an index is known to come from a group that did not have a path then (ADR 0094). `arrival` is
+// Whether an index is known to come from a group that did not have a path then (docs/design/sharding.md). `arrival` is
 // the path's last one, or NULL.
 bool dtkv_switches_is_foreign (const dtkv_switches_t *self, const dtkv_switch_t *arrival,
                                uint64_t index);

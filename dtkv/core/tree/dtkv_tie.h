@@ -1,4 +1,4 @@
-// dtkv_tie - connects the entries in which several groups carry out one transaction (ADR 0093).
+// dtkv_tie - connects the entries in which several groups carry out one transaction (docs/design/sharding.md).
 //
 // The home writes the tie when it decides, and each group keeps it in its history. It is a run of members:
 // first the home, and then each other group that changes something. A ticket is the index of the group's

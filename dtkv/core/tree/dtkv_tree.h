@@ -103,7 +103,7 @@ typedef struct dtkv_tree {
     uint64_t imported_version; // That of the value which is being put; 0: versions count as usual.
     const dtkv_access_t *access; // Borrowed from the store: the rules in this tree.
     const struct dtkv_sessions *sessions; // Likewise, for dtkv_owner.h.
-    bool has_shares;             // The group's level has shares of what it stores (ADR 0082).
+    bool has_shares;             // The group's level has shares of what it stores (docs/design/access.md).
     bool splices_types;          // As in dtkv_agreed_t.
     bool has_timer_turns;        // As in dtkv_agreed_t.
     bool has_many_rates;         // The same.

@@ -6,9 +6,9 @@
 
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
+#include "raft/session/dtkv_helpers.h"
 
 enum { EVENT_COST = 32 }; // Of the budget, for an event or a switch that is looked at.
 

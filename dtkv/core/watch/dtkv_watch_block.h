@@ -7,11 +7,11 @@
 #ifndef DTKV_WATCH_BLOCK_H
 #define DTKV_WATCH_BLOCK_H
 
-#include "raft/session/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_history_mirror.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_range.h"
 #include "dtkv/core/tree/dtkv_switches.h"
+#include "raft/session/dtkv_access.h"
 
 enum { DTKV_WATCH_QUERY_PAGES_MAX = 256 };
 

@@ -1,7 +1,7 @@
 #include "dtkv/core/watch/dtkv_watch_body.h"
 
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_key.h"
 #include "transport/protocol/protocol_operation.h"

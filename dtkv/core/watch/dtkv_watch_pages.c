@@ -10,8 +10,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {

@@ -1,4 +1,4 @@
-// dtkv_watch_parts - one group's share of a watch that covers several groups (ADR 0093).
+// dtkv_watch_parts - one group's share of a watch that covers several groups (docs/design/sharding.md).
 //
 // The client divides the watched tree into parts. A part is a subtree without the parts below it, and has
 // a group and an index. The client opens one stream in each group, and tells it the group's own parts and

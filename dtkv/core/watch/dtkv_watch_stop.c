@@ -5,9 +5,9 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
+#include "raft/session/dtkv_helpers.h"
 
 bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint32_t depth,
                          const dtkv_range_t *range)

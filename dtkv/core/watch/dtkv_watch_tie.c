@@ -1,10 +1,10 @@
 // What a stream with parts is told about transactions across groups, so that its client can give each of
-// them as one write (ADR 0093).
+// them as one write (docs/design/sharding.md).
 
 #include "base/dt_planted.h"
-#include "raft/session/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {

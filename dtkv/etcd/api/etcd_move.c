@@ -9,9 +9,9 @@
 #include "dtkv/client/dt_client_txn.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
-#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/etcd/store/etcd_range.h"
 #include "dtkv/service/cluster/admin_page.h"
+#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 
 // --- RaiseRevision -------------------------------------------------------------------------------
 

@@ -22,7 +22,6 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_piece.h"
-#include "dtkv/service/backup/backup_scan.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/etcd/api/etcd_download.h"
@@ -30,6 +29,7 @@
 #include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_store.h"
+#include "dtkv/service/backup/backup_scan.h"
 #include "transport/protocol/protocol_admin.h"
 
 enum {

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dtkv/etcd/store/etcd_key.h"
+#include "dtkv/etcd/store/etcd_txn_check.h"
 #include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/etcd/proto/healthpb.pb-c.h"
 #include "dtkv/service/etcd/proto/v3electionpb.pb-c.h"
 #include "dtkv/service/etcd/proto/v3lockpb.pb-c.h"
-#include "dtkv/etcd/store/etcd_key.h"
-#include "dtkv/etcd/store/etcd_txn_check.h"
 
 static const ProtobufCBinaryData s_one_key = {0}; // as a range_end
 

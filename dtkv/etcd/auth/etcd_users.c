@@ -5,9 +5,9 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_key.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 // --- sorted lists --------------------------------------------------------------------------------
 

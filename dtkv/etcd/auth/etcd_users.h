@@ -7,8 +7,8 @@
 #define ETCD_USERS_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/service/etcd/proto/userspb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/service/etcd/proto/userspb.pb-c.h"
 
 #define ETCD_ROOT "root" // the name of both the user and the role
 

@@ -7,10 +7,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_list.h"
 #include "dtkv/etcd/rpc/etcd_shape.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 enum {
     KEPT_BYTES = 16 * 1024, // of a buffer, for the next call in its place

@@ -4,7 +4,7 @@
 // false or empty is left out. When reading, numbers may stand in quotes or not, names may be written
 // mod_revision or modRevision, and unknown names are passed over.
 //
-// The reader is hand-written because jansson is too slow for it: see ADR 0031.
+// The reader is hand-written because jansson is too slow for it: see docs/design/network.md.
 
 #ifndef ETCD_JSON_H
 #define ETCD_JSON_H

@@ -2,7 +2,7 @@
 //
 //     wait  ->  find the newest revision that may be compacted  ->  forget up to it  ->  wait
 //
-// Every gateway does this by itself, and stores nothing (ADR 0064). Each finds a revision that is old
+// Every gateway does this by itself, and stores nothing (docs/design/etcd.md). Each finds a revision that is old
 // enough on its own, and a compaction that another gateway has already made changes nothing.
 
 #ifndef ETCD_COMPACTOR_H

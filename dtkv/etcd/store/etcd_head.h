@@ -1,4 +1,4 @@
-// etcd_head - turns the indexes of the cluster's replies into etcd's revisions (ADR 0053). It does no I/O.
+// etcd_head - turns the indexes of the cluster's replies into etcd's revisions (docs/design/etcd.md). It does no I/O.
 //
 // Every log entry has an index, but only an entry that changes a key makes a revision. The group tracks
 // the gateway's root, and each reply says which entry last changed it. That entry's index is the current

@@ -14,7 +14,7 @@
 #define S_KIB UINT64_C (1024)
 #define S_MIB (1024 * S_KIB)
 
-// The history gets this part of memory-max, up to a ceiling (docs/adr/0055).
+// The history gets this part of memory-max, up to a ceiling (docs/design/history.md).
 #define S_HISTORY_DIVISOR   4
 #define S_HISTORY_BYTES_MAX (1024 * S_MIB)
 

@@ -17,9 +17,9 @@
 #include "base/dt_buffer.h"
 #include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
 #include "dtkv/etcd/store/etcd_head.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 typedef struct {
     // Of nodes, as dt_client_options_t has them; NULL: those in the key file. The first one is the

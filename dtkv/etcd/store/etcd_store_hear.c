@@ -1,4 +1,4 @@
-// What the replies tell about the cluster: its id, its term and its revision (ADR 0053 and ADR 0063).
+// What the replies tell about the cluster: its id, its term and its revision (docs/design/etcd.md).
 
 #include <stdlib.h>
 

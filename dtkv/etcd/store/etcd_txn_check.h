@@ -8,8 +8,8 @@
 
 #include <stdbool.h>
 
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 // The operations of both branches, those for success first. NULL: there are no more.
 static inline const Etcdserverpb__RequestOp *

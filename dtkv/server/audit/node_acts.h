@@ -17,8 +17,8 @@
 
 #include "base/dt_env.h"
 #include "dtkv/core/ops/dtkv_act.h"
-#include "raft/session/machine/rules_board.h"
 #include "dtkv/server/audit/node_audit.h"
+#include "raft/session/machine/rules_board.h"
 #include "transport/net/net_witness.h"
 
 enum {

@@ -14,8 +14,8 @@
 
 #include "base/dt_env.h"
 #include "dtkv/core/ops/dtkv_audit.h"
-#include "raft/machine/raft_side_effects.h"
 #include "raft/engine/node.h"
+#include "raft/machine/raft_side_effects.h"
 
 typedef struct node_audit node_audit_t;
 

@@ -81,7 +81,7 @@ void node_audit_progress_begin (const node_audit_progress_t *self, uint32_t node
 // --- lines ---------------------------------------------------------------------------------------
 
 // `line` ends with its newline. Every line that the node writes passes here, so lines other than
-// the first are recognized by their fixed prefix and not parsed (ADR 0030).
+// the first are recognized by their fixed prefix and not parsed (docs/design/network.md).
 static void s_take_line (node_audit_progress_t *self, const uint8_t *line, size_t bytes)
 {
     uint32_t group_id;

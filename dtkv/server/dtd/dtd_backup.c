@@ -8,14 +8,14 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_moment_posix.h"
+#include "dtkv/server/dtd/dtd_backup_source.h"
+#include "dtkv/server/restore/node_restore.h"
+#include "dtkv/server/store/node_tree.h"
 #include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/service/backup/backup_series.h"
 #include "dtkv/service/backup/backup_store.h"
 #include "dtkv/service/backup/backup_until.h"
-#include "dtkv/server/dtd/dtd_backup_source.h"
-#include "dtkv/server/restore/node_restore.h"
 #include "transport/security/curve_key_read.h"
-#include "dtkv/server/store/node_tree.h"
 
 struct dtd_backup {
     const node_config_t *config;        // Borrowed. The settings of backups never change.

@@ -1,4 +1,4 @@
-// dtd_census - a node without data asks the other nodes whether it has been a member (ADR 0132).
+// dtd_census - a node without data asks the other nodes whether it has been a member (docs/design/cluster.md).
 //
 // Meanwhile it tells them that it has no data, and tells its supervisor that it is alive.
 

@@ -1,4 +1,4 @@
-// dtd_first_rules - writes the first access rules from `initial-admin` and `initial-gateway` (ADR 0165).
+// dtd_first_rules - writes the first access rules from `initial-admin` and `initial-gateway` (docs/design/cluster.md).
 
 #ifndef DTD_FIRST_RULES_H
 #define DTD_FIRST_RULES_H

@@ -1,7 +1,7 @@
 // dtd_getpid - answers getpid from memory, for all libraries in the process.
 //
 // libzmq calls getpid at each look at a socket, to notice a fork. Those are a third of a node's system calls
-// (ADR 0143). This belongs to the program: a library must not replace a function of its host.
+// (docs/design/threads.md). This belongs to the program: a library must not replace a function of its host.
 
 #include <pthread.h>
 #include <sys/syscall.h>

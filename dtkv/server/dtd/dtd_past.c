@@ -12,11 +12,11 @@
 #include "dtkv/client/wire/client_topic_body.h"
 #include "dtkv/server/console/api/console_samples.h"
 #include "dtkv/server/console/api/console_topic_json.h"
+#include "dtkv/server/store/node_tree.h"
 #include "dtkv/service/cluster/admin_node.h"
 #include "transport/http/http_metrics.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
-#include "dtkv/server/store/node_tree.h"
 
 // One step asks GROUPS_MAX groups in turn, and those of up to as many more that had topics before.
 enum { GROUPS_MAX = 100, ASK_MS = 1000, STEP_WORK_MS = 5000, TOPICS_MAX = 2 * CONSOLE_TRENDS_MAX };

@@ -1,4 +1,4 @@
-// dtd_rejoin - gives a node that has lost its disk the settings of a new node with a seed (ADR 0132).
+// dtd_rejoin - gives a node that has lost its disk the settings of a new node with a seed (docs/design/cluster.md).
 
 #ifndef DTD_REJOIN_H
 #define DTD_REJOIN_H

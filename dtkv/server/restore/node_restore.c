@@ -511,7 +511,7 @@ static void s_note_rules_group (restore_t *self, uint64_t index)
         return;
     }
     dt_machine_t *machine = self->backup.machine;
-    index += dtkv_machine_is (machine) ? dtkv_store_rules_offset (dtkv_machine_store (machine)) : 0;
+    index += dtkv_machine_is (machine) ? dtkv_store_rules (dtkv_machine_store (machine)).offset : 0;
     if (self->rules->version.index > index) {
         dt_log_warn (self->env, s_part,
                      "the backed-up node had seen the access rules as of entry %" PRIu64

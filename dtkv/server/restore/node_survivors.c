@@ -176,8 +176,8 @@ bool node_survivors_rules_are_newer (const rules_edition_t *rules, const node_ba
     if (!dtkv_machine_is (backup->machine) || rules->version.group == backup->group_id) {
         return false;
     }
-    const rules_version_t held =
-        rules_version_of_state (backup->group_id, dtkv_store_rules (dtkv_machine_store (backup->machine)));
+    const rules_version_t held = rules_version_of_state (
+        backup->group_id, dtkv_store_rules (dtkv_machine_store (backup->machine)));
     if (!held.in_force) {
         return rules->version.in_force;
     }

@@ -6,8 +6,8 @@
 #ifndef NODE_SURVIVORS_H
 #define NODE_SURVIVORS_H
 
-#include "raft/session/machine/rules_edition.h"
 #include "dtkv/server/restore/node_backup.h"
+#include "raft/session/machine/rules_edition.h"
 
 typedef struct {
     char *path;                  // Owned.

@@ -16,16 +16,16 @@
 #include "storage/node/hidden_groups.h"
 
 struct node_store {
-    const node_config_t *config; // Borrowed.
-    const dt_env_t *env;         // Borrowed.
-    rules_board_t *rules;        // Borrowed.
-    node_audit_t *audit;         // NULL without the setting audit-file.
-    node_acts_t *acts;           // Records administrative acts.
-    quota_sync_t *quotas;        // Counts quotas across groups.
-    home_guard_t *homes;         // Keeps writes where their quotas count them.
-    migrator_t *migrator;        // Moves subtrees between groups.
-    cross_service_t *crossing;   // Coordinates transactions across groups.
-    cluster_actor_t *cluster;    // NULL if the node has no peer endpoint.
+    const node_config_t *config;  // Borrowed.
+    const dt_env_t *env;          // Borrowed.
+    rules_board_t *rules;         // Borrowed.
+    node_audit_t *audit;          // NULL without the setting audit-file.
+    node_acts_t *acts;            // Records administrative acts.
+    quota_sync_t *quotas;         // Counts quotas across groups.
+    home_guard_t *homes;          // Keeps writes where their quotas count them.
+    migrator_t *migrator;         // Moves subtrees between groups.
+    cross_service_t *crossing;    // Coordinates transactions across groups.
+    cluster_actor_t *cluster;     // NULL if the node has no peer endpoint.
     dtkv_history_share_t history; // The memory for the last changes of all trees.
 };
 

@@ -2,14 +2,14 @@
 
 #include "dtkv/cluster/catalog/cluster_catalog.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
-#include "dtkv/core/ops/dtkv_room.h"
-#include "dtkv/core/ops/dtkv_work.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/machine/dtkv_machine.h"
 #include "dtkv/core/machine/machine_past.h"
 #include "dtkv/core/machine/machine_removals.h"
-#include "raft/session/machine/session_machine.h"
+#include "dtkv/core/ops/dtkv_room.h"
+#include "dtkv/core/ops/dtkv_work.h"
 #include "dtkv/server/zones/node_zones.h"
+#include "raft/session/dtkv_cost.h"
+#include "raft/session/machine/session_machine.h"
 
 enum { WATCH_STREAMS_MAX = 10000 }; // of a group
 

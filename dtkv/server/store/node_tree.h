@@ -3,9 +3,9 @@
 #ifndef NODE_TREE_H
 #define NODE_TREE_H
 
-#include "raft/engine/node_store.h"
 #include "dtkv/cluster/reconciler/cluster_actor.h"
 #include "dtkv/core/dtkv_store.h"
+#include "raft/engine/node_store.h"
 
 node_tree_fn node_tree_new;
 

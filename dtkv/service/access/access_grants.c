@@ -4,8 +4,8 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/wire/client_paths.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/access/access_rule.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_operation.h"
 
 // Roles name no other roles, so this recurses only once.

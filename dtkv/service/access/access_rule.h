@@ -9,9 +9,9 @@
 #ifndef ACCESS_RULE_H
 #define ACCESS_RULE_H
 
+#include "dtkv/service/service_caller.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_access_text.h"
-#include "dtkv/service/service_caller.h"
 
 enum { ACCESS_NAME_BYTES = 150 }; // With the terminating zero.
 

@@ -7,8 +7,8 @@
 #ifndef ACCESS_TEAM_H
 #define ACCESS_TEAM_H
 
-#include "raft/session/dtkv_access_limits.h"
 #include "dtkv/service/access/access_rule.h"
+#include "raft/session/dtkv_access_limits.h"
 #include "transport/protocol/protocol_quota.h"
 
 // The quota of a new team, unless another is given.

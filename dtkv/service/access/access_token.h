@@ -1,4 +1,4 @@
-// access_token - tokens for the HTTP API (docs/adr/0052-a-token-is-a-sealed-client-key.md).
+// access_token - tokens for the HTTP API (docs/design/access.md).
 //
 // A token is a client key of its own and a time of expiry, encrypted to the cluster's public key:
 //

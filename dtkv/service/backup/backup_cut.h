@@ -1,4 +1,4 @@
-// backup_cut - makes a backup contain each transaction across groups wholly or not at all (ADR 0097).
+// backup_cut - makes a backup contain each transaction across groups wholly or not at all (docs/design/backups.md).
 //
 // A *cut* is an instant at which no such transaction is half applied. The nodes hold back new ones, the
 // busy groups begin their snapshots, and the nodes resume. The snapshots are fetched afterwards.

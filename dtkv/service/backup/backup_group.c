@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_path.h"
 #include "raft/core/raft_config.h"
+#include "raft/session/dtkv_path.h"
 
 // What has become of the data directories that the old snapshot records for its voters.
 typedef struct {

@@ -8,8 +8,8 @@
 #ifndef BACKUP_GROUP_H
 #define BACKUP_GROUP_H
 
-#include "dtkv/service/backup/backup_source.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
+#include "dtkv/service/backup/backup_source.h"
 #include "storage/snapshot/snapshot_file.h"
 #include "storage/topic/topic_block.h"
 
@@ -49,8 +49,8 @@ typedef struct {
     uint64_t bytes;           // The size of the snapshot before encryption.
     backup_member_t *members; // Owned.
     size_t members_count;
-    bool is_tree;           // False if the group runs the state machine of an application.
-    bool is_unread;         // The tree was too new for the program that saved it (ADR 0120).
+    bool is_tree;   // False if the group runs the state machine of an application.
+    bool is_unread; // The tree was too new for the program that saved it (docs/design/backups.md).
     backup_stored_t stored; // All zero unless the group is listed in a manifest.
 
     backup_message_file_t *files; // Owned, and ordered by id.

@@ -10,9 +10,9 @@
 #define BACKUP_READER_H
 
 #include "base/dt_env.h"
+#include "dtkv/core/dtkv_store.h"
 #include "dtkv/service/backup/backup_manifest.h"
 #include "dtkv/service/backup/backup_scan.h"
-#include "dtkv/core/dtkv_store.h"
 
 typedef struct backup_reader backup_reader_t;
 

@@ -12,9 +12,9 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_snapshot.h"
-#include "raft/session/dtkv_config.h"
 #include "raft/core/raft_config.h"
 #include "raft/machine/raft_topic_outbox.h"
+#include "raft/session/dtkv_config.h"
 #include "storage/log/log_entry.h"
 #include "storage/snapshot/snapshot_image.h"
 #include "transport/protocol/protocol_operation.h"
@@ -229,7 +229,7 @@ int backup_replay_study (const backup_replay_t *self, const backup_log_group_t *
     return rc;
 }
 
-// As in any backup, deadlines are saved with the time that they have left (ADR 0065).
+// As in any backup, deadlines are saved with the time that they have left (docs/design/raft.md).
 static int s_reach_moment (s_run_t *self)
 {
     const backup_moment_t *moment = self->replay->moment;

@@ -15,7 +15,7 @@
 //
 // The backup is finished when a round leaves no group due. With access rules, a team can leave its
 // mount point unresolved, or keep changing it. So after the last round, a mount point then fails the
-// backup only if it leads to a group that may exist and was not saved (ADR 0089).
+// backup only if it leads to a group that may exist and was not saved (docs/design/access.md).
 
 #include "dtkv/service/backup/backup_save.h"
 
@@ -26,6 +26,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/service/backup/backup_cut.h"
 #include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/service/backup/backup_fetch.h"
@@ -33,7 +34,6 @@
 #include "dtkv/service/backup/backup_queue.h"
 #include "dtkv/service/backup/backup_replace.h"
 #include "dtkv/service/backup/backup_trees.h"
-#include "dtkv/cluster/catalog/cluster_wire.h"
 
 enum { ROUNDS_MAX = 8, ROUND_PAUSE_MS = 50 };
 

@@ -10,11 +10,11 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/core/modules/topics/dtkv_topic_record.h"
+#include "dtkv/service/backup/backup_topic.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_record.h"
 #include "storage/topic/topic_manifest.h"

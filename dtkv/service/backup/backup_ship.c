@@ -11,9 +11,9 @@
 #include "base/dt_env_muted.h"
 #include "base/dt_error.h"
 #include "base/dt_sorted.h"
+#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/service/backup/backup_fetch.h"
-#include "dtkv/cluster/catalog/cluster_wire.h"
 #include "raft/core/raft_types.h"
 #include "storage/log/log_entry.h"
 

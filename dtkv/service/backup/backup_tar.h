@@ -1,4 +1,4 @@
-// backup_tar - the files of a backup directory as one tar stream (ADR 0127).
+// backup_tar - the files of a backup directory as one tar stream (docs/design/backups.md).
 //
 // The writer puts the manifest last, and nothing after the two blocks that end the archive. The reader
 // needs both, so a stream that lacks even its last byte is refused. It also takes the v7, ustar, GNU

@@ -5,11 +5,11 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/core/modules/topics/dtkv_producer.h"
 #include "dtkv/core/modules/topics/dtkv_timer.h"
 #include "dtkv/core/modules/topics/dtkv_topic_admin.h"
 #include "dtkv/core/tree/dtkv_behalf.h"
+#include "dtkv/service/backup/backup_dir.h"
 #include "storage/storage_bytes.h"
 #include "transport/protocol/protocol_fill.h"
 

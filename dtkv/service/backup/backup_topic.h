@@ -7,9 +7,9 @@
 #define BACKUP_TOPIC_H
 
 #include "base/dt_env.h"
-#include "dtkv/service/backup/backup_scan.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
+#include "dtkv/service/backup/backup_scan.h"
 
 // Everything is borrowed. The callbacks return 0, or a DT_ERR_* code that ends the work.
 typedef struct {

@@ -5,8 +5,8 @@
 
 #include "base/dt_error.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_path.h"
 
 enum {
     DIRECTORIES_MAX = 100000, // That are kept of one group.

@@ -6,10 +6,10 @@
 #define BACKUP_TREES_H
 
 #include "base/dt_env.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/service/backup/backup_dispute.h"
 #include "dtkv/service/backup/backup_manifest.h"
 #include "dtkv/service/backup/backup_scan.h"
-#include "dtkv/core/tree/dtkv_tree.h"
 
 // All zero is empty. The caller sets all.first_group.
 typedef struct {

@@ -16,7 +16,7 @@ void admin_alarms_tell_insecure (service_caller_t *caller, const dt_group_t *con
 
 // Name the running members without a replica, from a survey with ADMIN_CLUSTER_STATES. No node repairs
 // that by itself, because it cannot know whether it has voted in the group with an earlier data
-// directory (ADR 0067). Returns whether that explains every unavailable group.
+// directory (docs/design/backups.md). Returns whether that explains every unavailable group.
 bool admin_alarms_tell_absent (service_caller_t *caller, const admin_cluster_t *view);
 
 // Say which nodes did not answer and which groups are not known, if the view is not complete. Also say

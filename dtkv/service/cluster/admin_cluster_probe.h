@@ -81,7 +81,7 @@ const admin_probe_t *admin_probes_at (const admin_probes_t *self, const dt_group
 // NULL if the node has never had the group, or has not answered.
 const admin_replica_t *admin_probe_replica (const admin_probe_t *self, uint32_t group);
 
-// Whether a running node lacks a replica (ADR 0067).
+// Whether a running node lacks a replica (docs/design/backups.md).
 typedef enum {
     ADMIN_ABSENT_NO,      // It has one, or does not answer.
     ADMIN_ABSENT_NEVER,   // Its data directory has never held the group.

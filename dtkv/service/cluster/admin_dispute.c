@@ -6,9 +6,9 @@
 
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
-#include "dtkv/service/backup/backup_dispute.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/service/backup/backup_dispute.h"
 #include "dtkv/service/cluster/admin_repair.h"
 #include "dtkv/service/cluster/admin_subtree.h"
 #include "dtkv/service/service_ids.h"

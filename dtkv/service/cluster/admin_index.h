@@ -1,4 +1,4 @@
-// admin_index - finds the group that has given out an index (ADR 0094).
+// admin_index - finds the group that has given out an index (docs/design/sharding.md).
 
 #ifndef ADMIN_INDEX_H
 #define ADMIN_INDEX_H

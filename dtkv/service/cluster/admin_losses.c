@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/cluster/admin_link.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_quotas.h"
+#include "raft/session/dtkv_path.h"
 
 static void s_set (json_t **map, dt_bytes_t path, json_t *command)
 {

@@ -6,10 +6,10 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/cluster/admin_subtree.h"
 #include "dtkv/service/service_retry.h"
+#include "raft/session/dtkv_path.h"
 
 enum { S_SWITCH_POLL_MS = 50, S_WALKS_MAX = 3, S_CATALOG_WAIT_MS = 1000, S_RETRY_MS = 200 };
 

@@ -5,13 +5,13 @@
 
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/cluster/catalog/cluster_guard.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_replicas.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/txn_marker.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {

@@ -1,4 +1,4 @@
-// What to do instead of a move after which a group would come twice on the way to a key (ADR 0091).
+// What to do instead of a move after which a group would come twice on the way to a key (docs/design/sharding.md).
 
 #include <inttypes.h>
 

@@ -9,8 +9,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/service_retry.h"
+#include "raft/session/dtkv_path.h"
 
 enum {
     PAGE_ITEMS = 1000,

@@ -1,5 +1,5 @@
 // admin_transactions - shows unfinished transactions across groups, and ends those whose home is lost
-// (ADR 0097).
+// (docs/design/backups.md).
 
 #ifndef ADMIN_TRANSACTIONS_H
 #define ADMIN_TRANSACTIONS_H

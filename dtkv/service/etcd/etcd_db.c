@@ -6,8 +6,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/etcd/proto/leasepb.pb-c.h"
+#include "raft/session/dtkv_path.h"
 
 enum {
     REVISION_BYTES = 17,

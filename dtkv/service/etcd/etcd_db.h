@@ -9,8 +9,8 @@
 #ifndef ETCD_DB_H
 #define ETCD_DB_H
 
-#include "dtkv/service/etcd/proto/mvccpb.pb-c.h"
 #include "dtkv/service/etcd/bolt.h"
+#include "dtkv/service/etcd/proto/mvccpb.pb-c.h"
 
 typedef struct {
     int64_t id;

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/dt_buffer.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/etcd/mirror_cursor.h"
 #include "dtkv/service/etcd/mirror_write.h"
 #include "dtkv/service/service_retry.h"
+#include "raft/session/dtkv_path.h"
 
 enum {
     S_CHECK_MS = 500,  // How often a copy checks the destination, even if it writes nothing.

@@ -10,10 +10,10 @@
 #include "base/dt_buffer.h"
 #include "base/dt_memory.h"
 #include "base/dt_pause_posix.h"
+#include "dtkv/service/etcd/etcd_curl.h"
 #include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/etcd/proto/healthpb.pb-c.h"
-#include "dtkv/service/etcd/etcd_curl.h"
 #include "dtkv/service/service_retry.h"
 
 enum {

@@ -8,8 +8,8 @@
 #include <stdint.h>
 
 #include "base/dt_piece.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/etcd/etcd_remote.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 enum {
     MIRROR_BATCH_ITEMS = 3200, // With their guards, they are within the default batch-items-max.

@@ -4,9 +4,9 @@
 #define MIRROR_CURSOR_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/etcd/etcd_db.h"
 #include "dtkv/service/etcd/etcd_remote.h"
+#include "dtkv/service/etcd/proto/etcdserverpb.pb-c.h"
 
 // Set `etcd` or `db`, and perhaps `is_consistent` and `keys_only`. Leave the rest zero.
 typedef struct {

@@ -7,10 +7,10 @@
 
 #include <sodium.h>
 
-#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
-#include "dtkv/service/etcd/proto/healthpb.pb-c.h"
 #include "dtkv/service/etcd/etcd_mirror.h"
 #include "dtkv/service/etcd/mirror_cursor.h"
+#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
+#include "dtkv/service/etcd/proto/healthpb.pb-c.h"
 
 enum {
     NAMED_MAX = 20, // Of each kind of finding. The rest are only counted.

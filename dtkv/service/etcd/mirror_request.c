@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/service/etcd/mirror_batch.h"
+#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 
 enum { S_WIDTH = 64, S_LISTS = MIRROR_BATCH_ITEMS / S_WIDTH };
 

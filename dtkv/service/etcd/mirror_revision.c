@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 #include "dtkv/service/etcd/mirror_cursor.h"
+#include "dtkv/service/etcd/proto/dongtingpb.pb-c.h"
 
 // Ask through etcd's own API, so that an etcd whose revision was raised by hand counts too.
 static int s_is_compacted (etcd_remote_t *to, int64_t revision, bool *is_compacted)

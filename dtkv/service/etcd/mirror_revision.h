@@ -1,7 +1,7 @@
 // mirror_revision - keeps the destination's revisions above all that the source has given out.
 //
 // A client that switches over resumes its watches at a revision of the source. Unless the destination
-// answers that this revision is compacted, the client misses changes without noticing (ADR 0060).
+// answers that this revision is compacted, the client misses changes without noticing (docs/design/etcd.md).
 
 #ifndef MIRROR_REVISION_H
 #define MIRROR_REVISION_H

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/service_retry.h"
+#include "raft/session/dtkv_path.h"
 
 enum { S_NO_REVISION = 1 }; // No key has this one, because it is that of an empty store.
 

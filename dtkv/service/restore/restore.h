@@ -13,8 +13,8 @@
 #ifndef RESTORE_H
 #define RESTORE_H
 
-#include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/core/modules/topics/dtkv_topic.h"
+#include "dtkv/service/backup/backup_reader.h"
 #include "dtkv/service/restore/restore_plan.h"
 #include "dtkv/service/service_caller.h"
 
@@ -104,7 +104,7 @@ int restore_verify_topics (restore_t *self);
 // condition that what it changes is still as it was seen. After a failure, a new restore does the rest.
 int restore_write_keys (restore_t *self);
 
-// All topics are begun before the first is filled, and filled before the first is finished (ADR 0069).
+// All topics are begun before the first is filled, and filled before the first is finished (docs/design/backups.md).
 // So a restore that stops halfway leaves at least one topic unfinished, and never looks complete. The
 // caller's client should have a session, which carries a long restore over changes of leader.
 int restore_write_topics (restore_t *self);

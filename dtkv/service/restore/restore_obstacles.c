@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/restore/restore_internal.h"
+#include "raft/session/dtkv_path.h"
 
 enum { NAMED_MAX = 5 };
 

@@ -10,12 +10,12 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/service/backup/backup_queue.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
-#include "raft/session/dtkv_path.h"
+#include "dtkv/service/backup/backup_queue.h"
 #include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/tree/document_types.h"
+#include "raft/session/dtkv_path.h"
 
 enum { MOUNT_DEPTH_MAX = 64 }; // Mount points above one path.
 

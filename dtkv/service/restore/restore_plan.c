@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/service/tree/document_etcd_users.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_path.h"
-#include "dtkv/service/tree/document_etcd_users.h"
 #include "transport/protocol/protocol_quota.h"
 #include "transport/protocol/protocol_types.h"
 

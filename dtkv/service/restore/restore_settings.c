@@ -3,8 +3,8 @@
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_by_path.h"
-#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/cluster/admin_losses.h"
+#include "dtkv/service/restore/restore_internal.h"
 
 // Whether a saved path is in the piece, and not behind one of its mount points, then or now.
 static bool s_is_in (const restore_piece_t *piece, const uint8_t *path, size_t bytes)

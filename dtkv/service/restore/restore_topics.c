@@ -4,10 +4,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/service/restore/restore_internal.h"
 
 // Append a path that is at or below `from`, as it is when that subtree goes to `to`.

@@ -4,15 +4,15 @@
 
 #include "base/dt_error.h"
 #include "base/dt_piece.h"
-#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/client/wire/client_topic_body.h"
-#include "dtkv/service/restore/restore_internal.h"
+#include "dtkv/service/backup/backup_topic.h"
 #include "dtkv/service/cluster/admin_mounts.h"
+#include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_fill.h"
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/tree/document_secrets.h"
+#include "raft/session/dtkv_path.h"
 
 #define SELF   dt_text (PROTOCOL_TYPES_SELF)
 #define SECRET protocol_traits (PROTOCOL_TYPE_TEXT, PROTOCOL_MARK_SECRET)

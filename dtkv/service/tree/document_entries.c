@@ -7,8 +7,8 @@
 #include "dtkv/service/config/config_cost.h"
 #include "dtkv/service/config/config_format.h"
 #include "dtkv/service/config/config_keys.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_types.h"
+#include "raft/session/dtkv_path.h"
 
 const service_room_t document_room_largest = {CONFIG_VALUES_MAX, CONFIG_FILE_BYTES_MAX,
                                               "4 million keys or 256 MiB"};

@@ -1,6 +1,6 @@
 // document_move - moves or copies a key or a directory with its types, in one write that never overwrites.
 //
-// The node moves a key's type (ADR 0073). For a copy, and to keep an inherited secret mark, the write also
+// The node moves a key's type (docs/design/store.md). For a copy, and to keep an inherited secret mark, the write also
 // changes the `%types` keys. One that the caller may not read is left alone.
 
 #ifndef DOCUMENT_MOVE_H

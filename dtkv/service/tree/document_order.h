@@ -1,4 +1,4 @@
-// document_order - finds out whether the clocks can order the kept writes of different groups (ADR 0116).
+// document_order - finds out whether the clocks can order the kept writes of different groups (docs/design/sharding.md).
 //
 // A node judges the times that its group has seen. This adds how far the nodes' clocks differ.
 

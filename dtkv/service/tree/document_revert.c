@@ -12,14 +12,14 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
-#include "raft/session/dtkv_access.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_etcd_users.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_secrets.h"
+#include "raft/session/dtkv_access.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_quota.h"
 
 static dt_bytes_t s_copy (dt_bytes_t bytes)

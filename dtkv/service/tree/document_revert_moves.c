@@ -1,9 +1,9 @@
 // document_revert_moves - takes keys back to where a write moved them from, outside the undo's path.
 
 #include "base/dt_escape.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_revert_parts.h"
+#include "raft/session/dtkv_path.h"
 
 typedef struct {
     document_revert_t *revert;

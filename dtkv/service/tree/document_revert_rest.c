@@ -3,11 +3,11 @@
 #include "base/dt_escape.h"
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/dt_client_past.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_stored.h"
+#include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_past.h"
 
 enum { NAMES_MAX = 10 };

@@ -7,9 +7,9 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/service/config/config_cost.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_revert_parts.h"
+#include "raft/session/dtkv_path.h"
 
 #define NOW  UINT64_MAX
 #define LIST dt_text (PROTOCOL_TYPES_SELF)

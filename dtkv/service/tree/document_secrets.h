@@ -1,4 +1,4 @@
-// document_secrets - decides which values are masked (ADR 0105).
+// document_secrets - decides which values are masked (docs/design/store.md).
 //
 // A path is secret if it or a directory above it has the mark, or the same place in another item of a
 // list. In a view of the past it is also secret if it had the mark when it was removed or replaced, or if

@@ -12,8 +12,8 @@
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_patch.h"
 #include "dtkv/client/dt_client_range.h"
-#include "raft/session/dtkv_path.h"
 #include "dtkv/service/tree/document_types.h"
+#include "raft/session/dtkv_path.h"
 
 enum { PASSES_MAX = 10, FOREIGN = DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_TOPIC };
 

@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
-#include "raft/session/machine/session_machine.h"
 #include "raft/engine/node_store.h"
+#include "raft/session/machine/session_machine.h"
 
 static const char s_part[] = "node"; // In log lines.
 

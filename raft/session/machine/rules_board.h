@@ -6,7 +6,7 @@
 // brings it to other nodes, and so do keepers.
 //
 // An empty board does not mean that there are no rules, so a node serves clients only once its
-// board is sure (docs/adr/0027-rules-unknown-is-not-no-rules.md):
+// board is sure (docs/design/access.md):
 //
 //     UNKNOWN --the node's file, or a new cluster--> RECALLED
 //        |                                              |
@@ -16,16 +16,16 @@
 //                               v  or nobody can be asked and the node has something to go by
 //                             SURE
 //
-// Large rules travel as changes (docs/adr/0084-access-rules-travel-as-changes.md).
+// Large rules travel as changes (docs/design/access.md).
 //
 // One for a node; any thread.
 
 #ifndef RULES_BOARD_H
 #define RULES_BOARD_H
 
+#include "raft/machine/dt_machine.h"
 #include "raft/session/machine/rules_edition.h"
 #include "transport/net/net_guard.h"
-#include "raft/machine/dt_machine.h"
 
 typedef struct rules_board rules_board_t;
 

@@ -1,4 +1,4 @@
-// How a board's rules reach other groups, other nodes and the disk (ADR 0084).
+// How a board's rules reach other groups, other nodes and the disk (docs/design/access.md).
 //
 // Small rules travel whole. Of larger ones, a group's log gets the changes since its copy, and linked
 // nodes get the changes since they were last told. A node checks the result by its digest. If it has
@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "raft/session/machine/rules_board_private.h"
 #include "raft/machine/raft_pacer.h"
+#include "raft/session/machine/rules_board_private.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {

@@ -1,4 +1,4 @@
-// session_machine_disk - the token that a machine on disk stores with its state (ADR 0164).
+// session_machine_disk - the token that a machine on disk stores with its state (docs/design/engine.md).
 //
 // The token is the session machine's own part of the state. Version 1 has the words of s_word_t, then
 // the stream of the store that keeps the sessions, and last a word with the hash of all before it.
@@ -237,7 +237,7 @@ static int s_load_sessions (session_machine_t *self, const dt_buffer_t *token)
     session_state_t *store;
     session_loading_t *restore = session_loading_new (&self->options);
     int rc = session_loading_feed (restore, token->data + HEAD_BYTES,
-                                token->bytes - HEAD_BYTES - WORD_BYTES);
+                                   token->bytes - HEAD_BYTES - WORD_BYTES);
     rc = rc ? rc : session_loading_finish (restore, &store);
     session_loading_destroy (&restore);
     if (rc == 0) {

@@ -1,4 +1,4 @@
-// The writes that a merge keeps back until they contain whole transactions (ADR 0093). Pure. C and Python have the same
+// The writes that a merge keeps back until they contain whole transactions (docs/design/sharding.md). Pure. C and Python have the same
 // module.
 
 /** @import { Event } from './watch.js' */

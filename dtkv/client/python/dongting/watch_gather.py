@@ -1,4 +1,4 @@
-"""The writes that a merge keeps back until they contain whole transactions (ADR 0093). Pure.
+"""The writes that a merge keeps back until they contain whole transactions (docs/design/sharding.md). Pure.
 
 C and JavaScript have the same module.
 """

@@ -1,4 +1,4 @@
-"""Merges the streams of several groups into one watch (ADR 0093). Pure. C and JavaScript have the same module.
+"""Merges the streams of several groups into one watch (docs/design/sharding.md). Pure. C and JavaScript have the same module.
 
 The watched tree is divided into parts, and each group that has some gets a lane: a stream, and a queue of what has come
 from it. The nodes say how the parts change. A lane whose parts change is replaced by a new one, which begins where the

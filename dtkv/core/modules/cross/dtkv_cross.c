@@ -2,8 +2,8 @@
 
 #include <stddef.h>
 
-#include "raft/session/dtkv_helpers.h"
 #include "raft/core/raft_room.h"
+#include "raft/session/dtkv_helpers.h"
 
 // A step and a verdict each consist of numbers, followed by slices. Each is encoded as an array of one bin,
 // which the actors on its way pass over at once. The bin has a number with a bit for each field that is

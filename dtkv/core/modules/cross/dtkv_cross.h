@@ -1,4 +1,4 @@
-// dtkv_cross - the log entries of a transaction across groups, and the replies to them (ADR 0092).
+// dtkv_cross - the log entries of a transaction across groups, and the replies to them (docs/design/sharding.md).
 //
 // The *home* is the group to which the client has sent its request. Each other group prepares its part:
 // it holds the part's paths, tries the part out, takes it back, and votes. One entry in the home then
@@ -28,7 +28,7 @@ typedef enum {
     DTKV_CROSS_SURVEY = 10,  // Follow a request about a session (dtkv_store_sessions.c).
     DTKV_CROSS_KINDS,
 
-    // These two never enter a log (ADR 0113). Their verdict is BLOCKED if a write holds one of the paths.
+    // These two never enter a log (docs/design/sharding.md). Their verdict is BLOCKED if a write holds one of the paths.
     // READ carries out `body`, and votes. For a list, `findings` is its directory, and `list` has the
     // mount points from the start of its page on.
     DTKV_CROSS_READ = 64,
@@ -94,10 +94,10 @@ typedef struct {
 // What a group has found when it tried its part out.
 typedef struct {
     uint32_t group;
-    uint32_t code;           // Of the part.
-    uint32_t failed_item;    // If an atomic batch has failed: at which of this group's items.
-    uint64_t ticket;         // Of its hold; 0 if the part was refused without one.
-    uint64_t stamp;          // That the group proposes for kept versions (ADR 0099); or 0.
+    uint32_t code;        // Of the part.
+    uint32_t failed_item; // If an atomic batch has failed: at which of this group's items.
+    uint64_t ticket;      // Of its hold; 0 if the part was refused without one.
+    uint64_t stamp; // That the group proposes for kept versions (docs/design/sharding.md); or 0.
     bool is_provisional;     // The reply to COMMIT will differ from `reply`, and is the true one.
     msgpack_slice_t outcome; // For which the part was written (dtkv_split.h).
     msgpack_slice_t answers; // Whether the conditions of each transaction in the part hold.

@@ -1,4 +1,4 @@
-// The step DECIDE: the home carries out its part, joins the votes, and records the result (ADR 0092).
+// The step DECIDE: the home carries out its part, joins the votes, and records the result (docs/design/sharding.md).
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"

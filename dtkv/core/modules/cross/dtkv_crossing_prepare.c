@@ -1,4 +1,4 @@
-// The step PREPARE: a group holds the paths of its part, tries the part out, and votes (ADR 0092).
+// The step PREPARE: a group holds the paths of its part, tries the part out, and votes (docs/design/sharding.md).
 
 #include <inttypes.h>
 

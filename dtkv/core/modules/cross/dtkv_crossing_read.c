@@ -1,4 +1,4 @@
-// The steps READ and CHECK, which any replica answers as linearizable reads (ADR 0113).
+// The steps READ and CHECK, which any replica answers as linearizable reads (docs/design/sharding.md).
 //
 // They change nothing, so unlike the other steps they may differ between versions.
 

@@ -1,4 +1,4 @@
-// transaction_list and transaction_end: the operator's view of transactions across groups (ADR 0097).
+// transaction_list and transaction_end: the operator's view of transactions across groups (docs/design/backups.md).
 
 #include <inttypes.h>
 

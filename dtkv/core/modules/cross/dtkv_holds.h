@@ -1,4 +1,4 @@
-// dtkv_holds - what a group keeps for transactions across groups (ADR 0092).
+// dtkv_holds - what a group keeps for transactions across groups (docs/design/sharding.md).
 //
 // A transaction has at most one hold in a group. The hold claims paths, each for reading or writing. Two
 // claims conflict if one path is at or below the other, and one of them writes.

@@ -1,4 +1,4 @@
-// dtkv_meters - what one part of a transaction adds to the quotas that span groups (ADR 0092).
+// dtkv_meters - what one part of a transaction adds to the quotas that span groups (docs/design/sharding.md).
 //
 // A group cannot judge such a quota alone, because another part may free space or take it. So a part first
 // only has to fit the limit together with what its own group holds. Its vote has a *reading* for each quota:

@@ -81,7 +81,7 @@ static bool s_has_mark_below (const dtkv_mounts_t *mounts, const dtkv_path_t *pa
     return dtkv_borders_below (mounts, DTKV_LEFT_AREA, path->data, path->bytes) != NULL;
 }
 
-// They go first, so that the rest of a large subtree can go without a visit to each key (ADR 0041).
+// They go first, so that the rest of a large subtree can go without a visit to each key (docs/design/store.md).
 static void s_remove_mounts (dtkv_context_t *context, const dtkv_path_t *top)
 {
     dtkv_tree_t *tree = context->tree;

@@ -1,4 +1,4 @@
-// dtkv_piece - one group's share of a remove, move or patch that concerns several groups (ADR 0096).
+// dtkv_piece - one group's share of a remove, move or patch that concerns several groups (docs/design/sharding.md).
 //
 // A piece is that operation with one more element, [ role, number, cargo ], right after its paths. Only
 // dtkv_spread.h makes pieces. No node of any version accepts one from a client.

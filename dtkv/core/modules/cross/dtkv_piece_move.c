@@ -11,8 +11,8 @@
 #include "dtkv/core/modules/cross/dtkv_return.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_types.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/protocol_types.h"
 
 typedef struct {

@@ -1,4 +1,4 @@
-// dtkv_return - a mounted directory with settings moves back before it is removed or renamed (ADR 0100).
+// dtkv_return - a mounted directory with settings moves back before it is removed or renamed (docs/design/sharding.md).
 //
 // A quota, kept versions and a change feed belong to a path and outlast its directory. Only a move takes
 // them to another group. So a request that would leave one behind gets BUSY, and starts that move.

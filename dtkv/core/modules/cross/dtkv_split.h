@@ -1,4 +1,4 @@
-// dtkv_split - divides a request among groups, and joins their replies (ADR 0092).
+// dtkv_split - divides a request among groups, and joins their replies (docs/design/sharding.md).
 //
 // Each group gets a *part*, which is an ordinary request. Part 0 is the home's. The guards of a part are
 // those whose locks its group has. Behind them, the part of a batch has that group's items, and the part

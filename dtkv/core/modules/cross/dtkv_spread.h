@@ -1,4 +1,4 @@
-// dtkv_spread - rewrites a request so that no operation in it needs two groups at once (ADR 0096).
+// dtkv_spread - rewrites a request so that no operation in it needs two groups at once (docs/design/sharding.md).
 //
 // Each remove, move or patch that does becomes a *bundle*: a nested transaction of pieces (dtkv_piece.h).
 // So does a recursive list, whose pieces are ordinary lists.

@@ -1,4 +1,4 @@
-// dtkv_enclaves - how moves change a group's borders (dtkv_mounts.h, ADR 0091).
+// dtkv_enclaves - how moves change a group's borders (dtkv_mounts.h, docs/design/sharding.md).
 //
 // A mark is a mount point of group 0. None of these functions lets a group serve a path that it has
 // redirected, except for the subtree that a move hands to it.

@@ -9,8 +9,8 @@
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_node_record.h"
-#include "raft/session/dtkv_session_shared.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {

@@ -1,4 +1,4 @@
-// dtkv_migrate - how a store takes part in moves of subtrees (ADR 0038).
+// dtkv_migrate - how a store takes part in moves of subtrees (docs/design/sharding.md).
 
 #ifndef DTKV_MIGRATE_H
 #define DTKV_MIGRATE_H
@@ -6,9 +6,9 @@
 #include "dtkv/core/modules/dtkv_module.h"
 #include "dtkv/core/modules/migration/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_ops.h"
-#include "raft/session/dtkv_agreed.h"
 #include "dtkv/core/tree/dtkv_switches.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/session/dtkv_agreed.h"
 
 typedef struct dtkv_export dtkv_export_t;
 
@@ -56,7 +56,7 @@ struct dtkv_stepping {
 // Make the entry's index, and so all later ones, higher than `index`.
 void dtkv_stepping_exceed (dtkv_stepping_t *self, uint64_t index);
 
-// Continue in a range of indexes that is this group's, and not the source's (ADR 0094).
+// Continue in a range of indexes that is this group's, and not the source's (docs/design/sharding.md).
 void dtkv_stepping_move_apart (dtkv_stepping_t *self, uint32_t group);
 
 // Parse a path with the widest limits. False if it is invalid or the root.

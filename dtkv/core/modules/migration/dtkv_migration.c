@@ -1,9 +1,9 @@
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 
 #include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_record.h"
-#include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_code.h"
 

@@ -1,4 +1,4 @@
-// dtkv_migration - what a group's replicated state says about moves of subtrees (ADR 0038).
+// dtkv_migration - what a group's replicated state says about moves of subtrees (docs/design/sharding.md).
 //
 // A group is the source or the target of one move at a time. Its hidden subtree (dtkv_hidden.h) is
 // then exactly one of three things: the departure after its switch, the arrival, or a leftover that

@@ -1,4 +1,4 @@
-// dtkv_step - the log entries by which leaders carry out the move of a subtree (ADR 0038).
+// dtkv_step - the log entries by which leaders carry out the move of a subtree (docs/design/sharding.md).
 //
 // Their operation has no row in the protocol, so no client can send it. The payload is one msgpack
 // array with all fields of dtkv_step_t in their order; a step leaves those that it does not need zero.

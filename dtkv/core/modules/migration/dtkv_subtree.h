@@ -13,11 +13,11 @@ typedef struct {
 } dtkv_subtree_groups_t;
 
 // Append the paths of the source's mount points in a subtree that lead to the target, as a run of msgpack
-// bins. In the target, they are the enclaves of the subtree (ADR 0091).
+// bins. In the target, they are the enclaves of the subtree (docs/design/sharding.md).
 void dtkv_subtree_list_enclaves (const dtkv_tree_t *tree, msgpack_slice_t path, uint32_t target,
                                  dt_buffer_t *run);
 
-// The first of these that the source has to fetch before the subtree can arrive (ADR 0100); or an empty
+// The first of these that the source has to fetch before the subtree can arrive (docs/design/sharding.md); or an empty
 // path.
 msgpack_slice_t dtkv_subtree_enclave_to_fetch (const dtkv_tree_t *tree, msgpack_slice_t enclaves);
 

@@ -8,9 +8,9 @@
 #include "dtkv/core/modules/quotas/dtkv_quota_keys.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_share.h"
+#include "dtkv/core/tree/dtkv_walk.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_walk.h"
 
 enum { SHOWN_MAX = 200 }; // bytes of a path, in a text
 

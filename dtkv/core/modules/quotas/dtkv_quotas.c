@@ -6,9 +6,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_tree.h"
 
 DTKV_BY_PATH_ITEM (dtkv_quota_t);
 

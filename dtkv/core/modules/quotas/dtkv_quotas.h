@@ -2,7 +2,7 @@
 //
 // Quotas are ordinary keys below `@quota`. This index is derived from them, so it is in neither digests
 // nor snapshots. The tree notes which of those keys an entry touches, and they are read again after the
-// entry. So a quota holds from the next entry on, and a rollback needs no work here (ADR 0083).
+// entry. So a quota holds from the next entry on, and a rollback needs no work here (docs/design/store.md).
 //
 // Usage needs no index, because each directory counts what is below it. What other groups use comes from
 // the tree's remote records (dtkv_remote.h). Each bound among them appears here as a quota on the path

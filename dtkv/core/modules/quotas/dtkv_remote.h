@@ -17,8 +17,8 @@
 #define DTKV_REMOTE_H
 
 #include "base/dt_ranked.h"
-#include "raft/session/dtkv_internal.h"
 #include "dtkv/core/tree/dtkv_used.h"
+#include "raft/session/dtkv_internal.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 // The payload of the entry DTKV_REMOTE_SET is one of:

@@ -8,8 +8,8 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/topics/dtkv_tap_topic.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_cost.h"
 
 enum { KEPT_BYTES = 4096 }; // A feed keeps a buffer of up to this size between entries.
 

@@ -1,4 +1,4 @@
-// dtkv_feed_span - makes requests wait until a change feed has taps wherever it needs them (ADR 0098).
+// dtkv_feed_span - makes requests wait until a change feed has taps wherever it needs them (docs/design/topics.md).
 //
 // A request that has to wait leaves an errand for the leader, and gets DTKV_BUSY. Its sender repeats it.
 // Below feature level 11 there are no taps, and nothing may call dtkv_feed_open or dtkv_feeds_hand_over.

@@ -1,4 +1,4 @@
-// dtkv_flow - what a queue has to remember for turns, rates, parked keys and cancellations (ADR 0103).
+// dtkv_flow - what a queue has to remember for turns, rates, parked keys and cancellations (docs/design/topics.md).
 //
 // It is all zero in a queue that uses none of them. Such a queue is stored as in version 0.3.0.
 

@@ -1,4 +1,4 @@
-// dtkv_queue - the replicated state of one work queue, and the life of its jobs (ADR 0049).
+// dtkv_queue - the replicated state of one work queue, and the life of its jobs (docs/design/topics.md).
 //
 // Every offset below `next` is finished, missed, parked, or a job. Waiting takes are state too, so the
 // entry that publishes a message also hands it out.
@@ -8,8 +8,8 @@
 
 #include "dtkv/core/modules/topics/dtkv_flow.h"
 #include "dtkv/core/modules/topics/dtkv_jobs.h"
-#include "raft/session/dtkv_helpers.h"
 #include "raft/machine/raft_topic_outbox.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 typedef struct {

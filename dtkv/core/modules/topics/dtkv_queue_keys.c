@@ -1,4 +1,4 @@
-// dtkv_queue_keys - decides which messages of a keyed queue become jobs, and when (ADR 0103).
+// dtkv_queue_keys - decides which messages of a keyed queue become jobs, and when (docs/design/topics.md).
 //
 // Each message becomes a job until the *window* is full. A queue that is fair or stalled then reads on.
 // It makes a few jobs for each key, and *parks* the rest of a key: it only counts those messages. When a

@@ -1,4 +1,4 @@
-// dtkv_queue_rate - the rate limits of a queue and of its keys (ADR 0103).
+// dtkv_queue_rate - the rate limits of a queue and of its keys (docs/design/topics.md).
 //
 // A job may start while the last period has had fewer starts than the rate. Two numbers bound those starts
 // from above. One counts them. The other is the last start's place in an even schedule, which lowers the

@@ -1,4 +1,4 @@
-// dtkv_schedule - the part of a timer's value that makes it repeat (ADR 0102).
+// dtkv_schedule - the part of a timer's value that makes it repeat (docs/design/topics.md).
 //
 // It is a bin in front of the messages, and holds
 // [ cron, zone, after-s, left-s, gap-from-s, gap-to-s, [ from-s, offset-s ... ] ].

@@ -1,4 +1,4 @@
-// dtkv_schedule_limit - holds a principal's schedules to its limit on writes (ADR 0102).
+// dtkv_schedule_limit - holds a principal's schedules to its limit on writes (docs/design/topics.md).
 //
 // Each replica counts what fires, but that count is not part of the state. A schedule that has fired above
 // the limit is noted with the time of its next turn, and the leader proposes to pause it until then.

@@ -1,4 +1,4 @@
-// dtkv_tap_step - the log entries by which leaders run the change feeds that span groups (ADR 0098).
+// dtkv_tap_step - the log entries by which leaders run the change feeds that span groups (docs/design/topics.md).
 //
 // Each is the `data` of a DTKV_STEP_FEED, as one msgpack array of the fields below. A reply with the code
 // 0 has the same form. Every step is safe to repeat.

@@ -1,4 +1,4 @@
-// dtkv_tap_topic - what a feed that spans groups does in the group of its topic (ADR 0098).
+// dtkv_tap_topic - what a feed that spans groups does in the group of its topic (docs/design/topics.md).
 //
 // The topic has a named producer for each group with a tap, called `group-N`. Its epoch is the feed's id,
 // and its sequence is that of the group's last parcel. These keys move with the topic, so each parcel is

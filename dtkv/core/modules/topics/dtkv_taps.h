@@ -1,4 +1,4 @@
-// dtkv_taps - how a group takes part in change feeds that span groups (ADR 0098).
+// dtkv_taps - how a group takes part in change feeds that span groups (docs/design/topics.md).
 //
 // Each group that serves a part of such a feed's source, or its topic, has a *tap* for it. The tap
 // collects the changes of the group's parts. If they cannot be appended in the same entry, they wait in

@@ -2,7 +2,7 @@
 //
 // The messages are not a part of it, except for those in the last, unfinished block. Finished blocks go
 // to an outbox. Where a file ends and when it is dropped is decided here, so all replicas have the same
-// files (ADR 0048).
+// files (docs/design/topics.md).
 
 #ifndef DTKV_TOPIC_H
 #define DTKV_TOPIC_H
@@ -57,7 +57,7 @@ typedef struct {
 dtkv_topic_t *dtkv_topic_new (uint64_t file_index, const uint8_t *path, size_t path_bytes);
 dtkv_topic_t *dtkv_topic_copy (const dtkv_topic_t *self);
 
-// A topic has no id, and clients cannot use it, until its restore is finished (ADR 0069).
+// A topic has no id, and clients cannot use it, until its restore is finished (docs/design/backups.md).
 static inline bool dtkv_topic_is_unfinished (const dtkv_topic_t *self)
 {
     return self->id == 0;

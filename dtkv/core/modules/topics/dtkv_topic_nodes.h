@@ -1,4 +1,4 @@
-// dtkv_topic_nodes - the part of a topic that is in the tree (ADR 0050).
+// dtkv_topic_nodes - the part of a topic that is in the tree (docs/design/topics.md).
 //
 // A topic is a directory. It and all nodes below it have the flag DTKV_NODE_TOPIC:
 //

@@ -1,4 +1,4 @@
-// topic_begin and topic_finish: the first and the last step of a topic's restore (ADR 0069).
+// topic_begin and topic_finish: the first and the last step of a topic's restore (docs/design/backups.md).
 //
 // In between, the topic has no id, so no client can use it, and no limits, so it deletes nothing. The
 // restore's id is the index of its first step, after which the topic's files are named too.

@@ -1,4 +1,4 @@
-// dtkv_topic_space - what topics take of a group's memory, and how much more they may take (ADR 0082).
+// dtkv_topic_space - what topics take of a group's memory, and how much more they may take (docs/design/access.md).
 //
 // Each directory has the sums of the topics at and below it. Such directories cannot be renamed or
 // removed, and a hidden topic counts as empty, so the tree never has to adjust these sums.

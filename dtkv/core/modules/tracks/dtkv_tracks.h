@@ -1,4 +1,4 @@
-// dtkv_tracks - the index of the last change at or below each tracked path (ADR 0053).
+// dtkv_tracks - the index of the last change at or below each tracked path (docs/design/etcd.md).
 //
 // The tree cannot answer that question by itself, because a removed key leaves no index behind. The
 // paths and their indexes are replicated state. A snapshot has them as one msgpack map from path to

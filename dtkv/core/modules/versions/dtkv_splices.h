@@ -1,4 +1,4 @@
-// dtkv_splices - stores a kept version of a `%types` key as its difference to a later one (ADR 0117).
+// dtkv_splices - stores a kept version of a `%types` key as its difference to a later one (docs/design/store.md).
 //
 // Such a V row has the kind ERASED, which is what older programs take it for, and this data in msgpack:
 //

@@ -1,4 +1,4 @@
-// dtkv_stamps - the clock that gives out stamps, and the way from an index to its stamp (ADR 0099).
+// dtkv_stamps - the clock that gives out stamps, and the way from an index to its stamp (docs/design/sharding.md).
 //
 // A group has a clock, which is its C row, for as long as one of its scopes has stamps or is a part.
 

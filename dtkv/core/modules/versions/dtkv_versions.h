@@ -1,4 +1,4 @@
-// dtkv_versions - the earlier states of the keys and directories in chosen subtrees (ADR 0051).
+// dtkv_versions - the earlier states of the keys and directories in chosen subtrees (docs/design/history.md).
 //
 // A "scope" is a subtree that keeps versions. Scopes do not overlap. A "version" is the state that a
 // path had before a write. The present state is only in the tree. All of this is stored in rows:

@@ -13,8 +13,8 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_page.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_switches.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_index.h"
 

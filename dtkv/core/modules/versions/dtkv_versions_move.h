@@ -1,4 +1,4 @@
-// dtkv_versions_move - how kept versions go with their subtree to another group (ADR 0051).
+// dtkv_versions_move - how kept versions go with their subtree to another group (docs/design/history.md).
 //
 // The scopes at and below the moved path travel whole. They are hidden while their subtree is
 // (dtkv_versions.h), so the two entries of the switch look at no version. The source's leader sends each
@@ -13,7 +13,7 @@
 //
 // A V row with a splice is sent as 'P', so that a target below feature level 12 refuses it.
 //
-// A part of a subtree that keeps versions (ADR 0099) travels as a scope at the moved path. Each of its V
+// A part of a subtree that keeps versions (docs/design/sharding.md) travels as a scope at the moved path. Each of its V
 // rows comes with its two W rows, and takes them along when it goes. If the target has a scope above the
 // path, the rows join that scope.
 //

@@ -28,7 +28,7 @@ int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request
 bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *request,
                            dt_buffer_t *reply);
 
-// --- dtkv_versions_parts.c: subtrees in several groups (ADR 0099) ---
+// --- dtkv_versions_parts.c: subtrees in several groups (docs/design/sharding.md) ---
 
 // Refuse a request that needs other groups as well. Returns DTKV_MOUNT_POINT.
 int dtkv_versions_refuse_parts (dt_buffer_t *why);

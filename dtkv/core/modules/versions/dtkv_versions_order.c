@@ -1,8 +1,8 @@
 #include "dtkv/core/modules/versions/dtkv_versions_order.h"
 
+#include "dtkv/core/tree/dtkv_setbacks.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
-#include "dtkv/core/tree/dtkv_setbacks.h"
 #include "transport/protocol/protocol_index.h"
 
 enum { WRITES_MAX = 1024 }; // So many writes on one side of the moment are looked at.

@@ -1,4 +1,4 @@
-// dtkv_versions_order - whether the stamps of kept writes have the order in which those were made (ADR 0116).
+// dtkv_versions_order - whether the stamps of kept writes have the order in which those were made (docs/design/sharding.md).
 
 #ifndef DTKV_VERSIONS_ORDER_H
 #define DTKV_VERSIONS_ORDER_H

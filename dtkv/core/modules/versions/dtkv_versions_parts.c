@@ -1,10 +1,10 @@
-// What a group tells a client that reads kept versions from several groups (ADR 0099).
+// What a group tells a client that reads kept versions from several groups (docs/design/sharding.md).
 
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
 #include "dtkv/core/modules/versions/dtkv_versions_ops.h"
 #include "dtkv/core/ops/dtkv_diff_part.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_switches.h"
+#include "raft/session/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 
 int dtkv_versions_refuse_parts (dt_buffer_t *why)

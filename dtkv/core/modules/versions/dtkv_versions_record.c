@@ -7,8 +7,8 @@
 #include "dtkv/core/modules/versions/dtkv_splices.h"
 #include "dtkv/core/modules/versions/dtkv_stamps.h"
 #include "dtkv/core/modules/versions/dtkv_versions_ops.h"
-#include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "raft/session/dtkv_cost.h"
 
 enum { VERSION_NS = 4 * DTKV_COST_ITEM_NS, COSTLY_TYPES_BYTES = 1024 };
 

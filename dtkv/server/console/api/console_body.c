@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "dtkv/client/dt_client_group.h"
-#include "dtkv/service/config/config_cost.h"
 #include "dtkv/core/ops/dtkv_own.h"
+#include "dtkv/service/config/config_cost.h"
 #include "dtkv/service/service_json.h"
 
 enum {

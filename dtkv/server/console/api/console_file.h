@@ -3,8 +3,8 @@
 #ifndef CONSOLE_FILE_H
 #define CONSOLE_FILE_H
 
-#include "dtkv/service/config/config_format.h"
 #include "dtkv/server/console/api/console_caller.h"
+#include "dtkv/service/config/config_format.h"
 
 // Set the format with a name. Returns false after answering.
 bool console_file_format (console_call_t *call, dt_bytes_t name, config_format_t *format);

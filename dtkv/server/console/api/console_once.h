@@ -1,4 +1,4 @@
-// console_once - requests with the parameters `once` and `sequence`, which are safe to repeat (ADR 0163).
+// console_once - requests with the parameters `once` and `sequence`, which are safe to repeat (docs/design/clients.md).
 //
 // A handler protects such a request in one of three ways:
 //

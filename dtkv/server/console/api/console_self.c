@@ -1,8 +1,8 @@
 // console_self - who the caller is, and which subtrees it may see. Every principal may read its own rules.
 
+#include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/server/console/api/console_caller.h"
 #include "dtkv/server/console/api/console_routes.h"
-#include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/access/access_grants.h"
 #include "dtkv/service/access/access_rule.h"
 #include "transport/protocol/protocol_operation.h"

@@ -1,7 +1,7 @@
 // console_trends - the last hour of topics and queues, for the console's graphs. Any thread.
 //
 // The node notes what its own replicas say. A handler may only ask about the topics and queues that a
-// node has just shown to the caller, so the caller's permissions decide here too (ADR 0107).
+// node has just shown to the caller, so the caller's permissions decide here too (docs/design/clients.md).
 
 #ifndef CONSOLE_TRENDS_H
 #define CONSOLE_TRENDS_H

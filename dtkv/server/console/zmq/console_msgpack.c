@@ -9,8 +9,8 @@
 #include "base/dt_assert.h"
 #include "base/dt_base64.h"
 #include "base/dt_text.h"
-#include "dtkv/service/config/config_value.h"
 #include "dtkv/server/console/api/console_json.h"
+#include "dtkv/service/config/config_value.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { FLOAT_32 = 0xca, ARRAY_32 = 0xdd, MAP_32 = 0xdf };

@@ -1,4 +1,4 @@
-// console_zmq - carries the requests of the HTTP API over a ROUTER socket (ADR 0126).
+// console_zmq - carries the requests of the HTTP API over a ROUTER socket (docs/design/clients.md).
 //
 // It runs on the HTTP server's loop and shares its pools. A request that has not been answered counts as
 // one HTTP connection. The sockets and the unread replies count as those of the client port do.
