@@ -34,9 +34,14 @@ void session_ops_decode (uint16_t operation, dtkv_session_request_t *request,
         request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
         return;
     }
+    if (operation == PROTOCOL_GROUP_USAGE) {
+        request->first_principal = dtkv_decoder_optional (decoder, UINT64_MAX);
+        return;
+    }
     request->id = msgpack_cursor_uint (cursor);
     if (protocol_reads_sessions (operation)) {
         dtkv_decoder_after (decoder, &request->after);
+        request->bytes_max = decoder->limits->list_bytes_max;
         request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     } else if (operation == PROTOCOL_SESSION_OPEN_AS) {
         s_decode_ttl (request, decoder, DTKV_TTL_MS_MAX);

@@ -46,12 +46,15 @@ typedef struct {
 
 typedef struct {
     uint64_t id, ttl_ms;
-    uint64_t opened_after;    // The index behind which a page of sessions begins.
-    uint64_t first_principal; // The number with which a page of group_usage begins.
-    uint64_t items_max;       // Of a page.
-    msgpack_slice_t after;    // The path behind which a page of a session's keys begins.
+    uint64_t opened_after;         // The index behind which a page of sessions begins.
+    uint64_t first_principal;      // The number with which a page of group_usage begins.
+    uint64_t items_max, bytes_max; // Of a page.
+    msgpack_slice_t after;         // The path behind which a page of a session's keys begins.
     bool is_shared;
 } dtkv_session_request_t;
+
+// A group_usage that begins after this number asks for the client's own rows.
+#define DTKV_OWN_USAGE UINT64_MAX
 
 // Read the arguments of an operation of PROTOCOL_SESSION_TABLE, whose body has been opened.
 void session_ops_decode (uint16_t operation, dtkv_session_request_t *request,

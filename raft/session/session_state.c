@@ -8,6 +8,7 @@
 #include "base/dt_planted.h"
 #include "raft/session/dtkv_digest.h"
 #include "raft/session/dtkv_session_shared.h"
+#include "raft/session/session_usage.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_index.h"
 
@@ -62,9 +63,8 @@ static int s_decode (const dtkv_limits_t *limits, uint16_t operation, msgpack_sl
 {
     dtkv_decoder_t decoder = {.cursor = dtkv_cursor_of (body.data, body.bytes), .limits = limits};
     *request = (dtkv_session_request_t){0};
-    dtkv_decoder_open (&decoder, operation == PROTOCOL_SESSION_LIST      ? 0
-                                 : operation == PROTOCOL_SESSION_OPEN_AS ? 2
-                                                                         : 1);
+    const bool needs_none = operation == PROTOCOL_SESSION_LIST || operation == PROTOCOL_GROUP_USAGE;
+    dtkv_decoder_open (&decoder, needs_none ? 0 : operation == PROTOCOL_SESSION_OPEN_AS ? 2 : 1);
     session_ops_decode (operation, request, &decoder);
     const int code = dtkv_decoder_close (&decoder);
     *has_unknown = decoder.unknown;
@@ -302,10 +302,18 @@ int session_state_read (const session_state_t *self, uint64_t who, uint16_t oper
     dtkv_session_request_t request;
     int code = s_decode (&self->limits, operation, body, &request, &(bool){false});
     if (code == 0 && is_judged) {
-        code = dtkv_permit_path (&permit, protocol_row (operation)->right, NULL, 0);
+        code = request.first_principal == DTKV_OWN_USAGE
+                   ? dtkv_permit_anything (&permit)
+                   : dtkv_permit_path (&permit, protocol_row (operation)->right, NULL, 0);
     }
     if (code) {
         return dtkv_answer_nil (reply, code);
+    }
+    if (operation == PROTOCOL_GROUP_USAGE) {
+        session_usage_t usage = {&self->sessions, &self->access, is_judged ? &permit : NULL,
+                                 .has_shares = self->has_shares};
+        session_usage_write (&usage, request.first_principal, reply);
+        return DTKV_SUCCESS;
     }
     const session_view_t view = s_view (self, now_ms);
     if (operation == PROTOCOL_SESSION_LIST) {

@@ -201,13 +201,16 @@ static void s_configure (s_run_t *self)
 static void s_read (s_run_t *self)
 {
     static const uint16_t operations[] = {PROTOCOL_SESSION_LIST, PROTOCOL_SESSION_NODES,
-                                          PROTOCOL_SESSION_GET, PROTOCOL_QUERY};
-    const uint16_t operation = operations[s_below (self, 4)];
+                                          PROTOCOL_SESSION_GET, PROTOCOL_GROUP_USAGE,
+                                          PROTOCOL_QUERY};
+    const uint16_t operation = operations[s_below (self, 5)];
     const uint64_t at = s_below (self, SESSIONS);
     if (operation == PROTOCOL_QUERY) {
         msgpack_write_array (&self->body, 2);
         msgpack_write_uint (&self->body, TALLY_TOTAL);
         msgpack_write_bin (&self->body, "", 0);
+    } else if (operation == PROTOCOL_GROUP_USAGE) {
+        s_write_numbers (self, 1, at == 1 ? UINT64_MAX : at == 2 ? 12 : 0, 0);
     } else {
         s_write_numbers (self, operation == PROTOCOL_SESSION_LIST ? 2 : 1, self->sessions[at], 3);
     }
@@ -296,7 +299,7 @@ START_TEST (replies_digests_and_snapshots_stay_as_they_were_released)
     static const struct {
         uint32_t level;
         uint64_t sum;
-    } expected[] = {{12, UINT64_C (367086106311603169)}, {13, UINT64_C (15470257477780629979)}};
+    } expected[] = {{12, UINT64_C (6717165383405254871)}, {13, UINT64_C (5603265407105115859)}};
     uint64_t sum = 0;
     for (uint64_t seed = 1; seed <= 30; seed++) {
         sum += s_hash_of (seed, expected[_i].level);

@@ -112,8 +112,8 @@ static void s_merge (cross_survey_t *self, s_page_t other)
     dt_buffer_t paths = {0};
     uint32_t count = 0;
     while (own.count + other.count > 0 && (own.count > 0 || !own.has_more) &&
-           (other.count > 0 || !other.has_more) && count < self->decoded.items_max &&
-           paths.bytes < self->decoded.bytes_max) {
+           (other.count > 0 || !other.has_more) && count < self->decoded.session.items_max &&
+           paths.bytes < self->decoded.session.bytes_max) {
         const bool is_own =
             other.count == 0 ||
             (own.count > 0 && dtkv_slice_compare (s_peek (own), s_peek (other)) < 0);

@@ -18,9 +18,6 @@
 // `@access.may.PATH` is denied unless it may change something at PATH. Neither path exists.
 #define DTKV_OWN_MAY_PATH DTKV_ACCESS_PATH ".may"
 
-// A group_usage that begins after this number asks for the client's own rows.
-#define DTKV_OWN_USAGE UINT64_MAX
-
 // Is this his rule, there or not?
 bool dtkv_own_rule (const dtkv_permit_t *permit, const dtkv_path_t *path);
 

@@ -127,7 +127,7 @@ static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *reques
 {
     s_page_t page = {.permit = permit,
                      .items_max = (uint32_t) request->session.items_max,
-                     .bytes_max = view->limits->list_bytes_max};
+                     .bytes_max = request->session.bytes_max};
     page.paths = dt_zalloc (2 * (size_t) page.items_max, sizeof *page.paths);
     const dtkv_temporary_t *owned =
         dtkv_temporaries_of (&view->tree->temporaries, request->session.id);

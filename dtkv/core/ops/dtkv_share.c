@@ -17,6 +17,7 @@
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/tree/dtkv_by_path.h"
 #include "raft/session/dtkv_session_shared.h"
+#include "raft/session/session_usage.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // FROZEN: these decide the results of log entries.
@@ -27,7 +28,7 @@ enum {
     READERS_PART = 10, // All readers together have no more than this part of the leases.
 };
 
-enum { SHOWN_BYTES = 200, PAGE_PRINCIPALS = 1000 };
+enum { SHOWN_BYTES = 200 };
 
 // --- tables --------------------------------------------------------------------------------------
 
@@ -410,91 +411,77 @@ int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sess
 // --- group_usage ---------------------------------------------------------------------------------
 
 typedef struct {
-    const dtkv_view_t *view;
+    session_usage_t usage; // It is the first, so that the hooks can find the rest.
+    const dtkv_tree_t *tree;
     session_share_t tables[PROTOCOL_POOLS]; // Of the pools that count what is stored at a path.
     s_payer_t *payers;                      // Owned.
-    dt_buffer_t rows;
-    uint32_t count;
 } s_report_t;
 
-// `who` is NULL in the row for all clients.
-static void s_report (s_report_t *self, const dtkv_principal_t *who, protocol_pool_t pool,
-                      session_share_t share)
+static void s_report_between (session_usage_t *usage)
 {
-    const uint64_t own =
-        who && who->limits && pool < PROTOCOL_POOLS_LIMITED ? who->limits->values[pool] : 0;
-    const bool is_own = own > 0 && own <= share.limit;
-    if (share.used > 0) {
-        const msgpack_slice_t name = {who ? who->name : NULL, who ? who->name_bytes : 0};
-        protocol_usage_write (
-            &self->rows,
-            &(protocol_usage_t){name, share.used, is_own ? own : share.limit, pool, is_own});
-        self->count++;
-    }
+    const dtkv_tree_t *tree = ((const s_report_t *) usage)->tree;
+    session_usage_add (usage, NULL, PROTOCOL_POOL_HOLD_BYTES,
+                       (session_share_t){tree->cross->holds.memory, DTKV_HOLDS_BYTES_MAX});
+    session_usage_add (usage, NULL, PROTOCOL_POOL_OUTBOX_BYTES,
+                       (session_share_t){tree->topics->taps.bytes, DTKV_OUTBOX_BYTES_MAX});
 }
 
 static void s_report_all (s_report_t *self)
 {
-    const dtkv_sessions_t *sessions = self->view->sessions;
-    const dtkv_limits_t *limits = self->view->limits;
-    s_report (self, NULL, PROTOCOL_POOL_KEPT_BYTES,
-              (session_share_t){sessions->bytes, limits->session_all_bytes_max});
-    s_report (self, NULL, PROTOCOL_POOL_HOLD_BYTES,
-              (session_share_t){self->view->tree->cross->holds.memory, DTKV_HOLDS_BYTES_MAX});
-    s_report (self, NULL, PROTOCOL_POOL_OUTBOX_BYTES,
-              (session_share_t){self->view->tree->topics->taps.bytes, DTKV_OUTBOX_BYTES_MAX});
-    s_report (self, NULL, PROTOCOL_POOL_SESSIONS,
-              (session_share_t){sessions->count - sessions->shared, limits->sessions_max});
-    s_report (self, NULL, PROTOCOL_POOL_LEASES,
-              (session_share_t){sessions->shared, self->view->tree->has_shares
-                                                      ? s_leases_size (sessions, TEAM_UNKNOWN)
-                                                      : limits->sessions_max});
+    const dtkv_sessions_t *sessions = self->usage.sessions;
+    const uint64_t size = self->tree->has_shares ? s_leases_size (sessions, TEAM_UNKNOWN)
+                                                 : sessions->limits->sessions_max;
+    session_usage_add (&self->usage, NULL, PROTOCOL_POOL_LEASES,
+                       (session_share_t){sessions->shared, size});
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
-        s_report (self, NULL, pool, self->tables[pool]);
+        session_usage_add (&self->usage, NULL, pool, self->tables[pool]);
     }
 }
 
-static void s_report_principal (s_report_t *self, const dtkv_principal_t *who)
+static void s_report_last (session_usage_t *usage, const dtkv_principal_t *who)
 {
-    const dtkv_tree_t *tree = self->view->tree;
-    const dtkv_sessions_t *sessions = self->view->sessions;
-    const session_share_t share = session_ops_share (sessions, who, tree->has_shares);
-    s_report (self, who, PROTOCOL_POOL_SESSIONS, share);
-    if (share.used > 0) {
-        const uint64_t size = sessions->limits->session_all_bytes_max;
-        const uint64_t kept = dtkv_session_owners_at (&sessions->owners, who->number)->bytes;
-        s_report (self, who, PROTOCOL_POOL_KEPT_BYTES,
-                  (session_share_t){kept, protocol_ledger_share (PROTOCOL_POOL_KEPT_BYTES,
-                                                                 size - size / 4, sessions->bytes,
-                                                                 kept)});
+    s_report_t *self = (s_report_t *) usage;
+    if (!who) {
+        s_report_all (self);
+        return;
     }
-    s_report (self, who, PROTOCOL_POOL_HOLD_BYTES,
-              (session_share_t){dtkv_holds_memory_of (&tree->cross->holds, who->number),
-                                dtkv_holds_share (&tree->cross->holds, who->number)});
-    s_report (self, who, PROTOCOL_POOL_OUTBOX_BYTES,
-              (session_share_t){dtkv_taps_bytes_of (&tree->topics->taps, who->number),
-                                dtkv_taps_share (&tree->topics->taps, who->number)});
+    const dtkv_tree_t *tree = self->tree;
+    const dtkv_sessions_t *sessions = usage->sessions;
+    session_usage_add (usage, who, PROTOCOL_POOL_HOLD_BYTES,
+                       (session_share_t){dtkv_holds_memory_of (&tree->cross->holds, who->number),
+                                         dtkv_holds_share (&tree->cross->holds, who->number)});
+    session_usage_add (usage, who, PROTOCOL_POOL_OUTBOX_BYTES,
+                       (session_share_t){dtkv_taps_bytes_of (&tree->topics->taps, who->number),
+                                         dtkv_taps_share (&tree->topics->taps, who->number)});
     if (dtkv_session_owners_count (&sessions->owners, DTKV_SESSION_SHARED | who->number) > 0) {
-        s_report (self, who, PROTOCOL_POOL_LEASES,
-                  s_share_of_leases (tree, sessions, self->payers, who));
+        session_usage_add (usage, who, PROTOCOL_POOL_LEASES,
+                           s_share_of_leases (tree, sessions, self->payers, who));
     }
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
         if (self->tables[pool].used > 0 && s_is_team (tree, who)) {
-            s_report (self, who, pool, s_share_of_table (tree, who, pool, self->tables[pool]));
+            session_usage_add (usage, who, pool,
+                               s_share_of_table (tree, who, pool, self->tables[pool]));
         }
     }
 }
 
 static void s_decode_usage (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    request->session.first_principal = dtkv_decoder_optional (decoder, UINT64_MAX);
+    session_ops_decode (PROTOCOL_GROUP_USAGE, &request->session, decoder);
 }
 
 static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *request,
                              dt_buffer_t *reply)
 {
     const dtkv_tree_t *tree = view->tree;
-    s_report_t report = {.view = view, .payers = s_payers_new (tree, view->sessions)};
+    s_report_t report = {.usage = {.sessions = view->sessions,
+                                   .own = tree->access,
+                                   .permit = view->permit,
+                                   .has_shares = tree->has_shares,
+                                   .add_between = s_report_between,
+                                   .add_last = s_report_last},
+                         .tree = tree,
+                         .payers = s_payers_new (tree, view->sessions)};
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
         if (protocol_ledger[pool].owner == PROTOCOL_OWNER_GRANTS) {
             report.tables[pool] = s_whole_table (tree, view->limits, pool);
@@ -509,32 +496,7 @@ static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *requ
                                                           DTKV_GROUP_COPIED_BYTES_MAX)};
     report.tables[PROTOCOL_POOL_TOPIC_MEMORY] =
         (session_share_t){tree->root->topic_use.memory, PROTOCOL_USAGE_NONE};
-    uint64_t at = request->session.first_principal;
-    if (at == 0) {
-        s_report_all (&report);
-    }
-    const dtkv_principal_t *who =
-        at == DTKV_OWN_USAGE && view->permit
-            ? dtkv_access_numbered (tree->access, view->permit->who->number)
-            : NULL;
-    if (who) {
-        s_report_principal (&report, who);
-    }
-    for (size_t count = 0;
-         (who = dtkv_access_next (tree->access, &at)) && count++ < PAGE_PRINCIPALS &&
-         report.rows.bytes <= view->limits->list_bytes_max;
-         at++) {
-        s_report_principal (&report, who);
-    }
-    msgpack_write_array (reply, 2);
-    msgpack_write_array (reply, report.count);
-    dt_buffer_append (reply, report.rows.data, report.rows.bytes);
-    if (who) {
-        msgpack_write_uint (reply, at);
-    } else {
-        msgpack_write_nil (reply);
-    }
-    dt_buffer_deinit (&report.rows);
+    session_usage_write (&report.usage, request->session.first_principal, reply);
     s_payers_free (report.payers, view->sessions);
     return DTKV_SUCCESS;
 }
