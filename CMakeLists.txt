@@ -37,7 +37,9 @@ endif ()
 
 include (cmake/dongting.cmake)
 include (cmake/msgpack.cmake)
-include (cmake/client_header.cmake)
+if (NOT DT_ENGINE_ONLY)
+    include (cmake/client_header.cmake)
+endif ()
 
 if (DT_TESTS)
     enable_testing ()

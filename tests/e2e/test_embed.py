@@ -211,8 +211,10 @@ def test_each_library_configures_without_the_libraries_of_the_others(workspace):
 
 
 def test_the_engine_preset_makes_less_than_a_megabyte_with_a_c_compiler_alone(workspace):
-    directory = workspace.directory("engine")
-    configure_with_only(workspace, "engine", "-S", lib.ROOT, "--preset", "engine", "-B", directory)
+    directory, source = workspace.directory("engine"), workspace.directory("without-dtkv")
+    for name in set(os.listdir(lib.ROOT)) - {"dtkv", "build"}:
+        os.symlink(os.path.join(lib.ROOT, name), os.path.join(source, name))
+    configure_with_only(workspace, "engine", "-S", source, "--preset", "engine", "-B", directory)
     build(directory)
     size = build_from_installed(workspace, directory).stat().st_size
     print(f"the stripped engine has {size} bytes")
