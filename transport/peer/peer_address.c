@@ -4,8 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
-#include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_admin.h"
+#include "transport/protocol/msgpack_codec.h"
 #include "transport/protocol/protocol_endpoint.h"
 
 enum {
@@ -135,115 +134,90 @@ bool peer_announcement_equals (const peer_announcement_t *self, const peer_annou
 
 // --- bytes ---------------------------------------------------------------------------------------
 
-// Returns how many elements a later version has added.
-static uint32_t s_open (msgpack_cursor_t *cursor, uint32_t known)
+static bool s_is_address (const char *endpoint)
 {
-    const uint32_t count = msgpack_cursor_array (cursor);
-    if (count < known) {
-        msgpack_cursor_fail (cursor);
-        return 0;
-    }
-    return count - known;
-}
-
-static void s_skip (msgpack_cursor_t *cursor, uint32_t count)
-{
-    for (uint32_t i = 0; i < count && cursor->rc == 0; i++) {
-        msgpack_cursor_skip (cursor, SKIP_DEPTH);
-    }
-}
-
-static void s_read_endpoint (char *endpoint, msgpack_cursor_t *cursor)
-{
-    *endpoint = 0;
-    protocol_text_read (cursor, endpoint, PEER_ADDRESS_BYTES);
-    if (*endpoint && !protocol_endpoint_is_address (endpoint, strlen (endpoint))) {
-        msgpack_cursor_fail (cursor);
-    }
+    return protocol_endpoint_is_address (endpoint, strlen (endpoint));
 }
 
 // A record of an old release may hold anything, and must not make the whole message unreadable.
-static void s_write_endpoint (const char *endpoint, dt_buffer_t *out)
+static void s_endpoint (msgpack_codec_t codec, char *endpoint)
 {
-    const bool is_address = protocol_endpoint_is_address (endpoint, strlen (endpoint));
-    msgpack_write_text (out, is_address ? endpoint : "");
+    if (codec.out) {
+        msgpack_write_text (codec.out, s_is_address (endpoint) ? endpoint : "");
+    } else {
+        msgpack_codec_text (codec, endpoint, PEER_ADDRESS_BYTES);
+        msgpack_codec_require (codec, !*endpoint || s_is_address (endpoint));
+    }
+}
+
+static void s_address (msgpack_codec_t codec, peer_address_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, ADDRESS_ELEMENTS, 0);
+    s_endpoint (codec, self->peer);
+    s_endpoint (codec, self->service);
+    msgpack_codec_skip (codec, rest, SKIP_DEPTH);
 }
 
 void peer_address_write (const peer_address_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, ADDRESS_ELEMENTS);
-    s_write_endpoint (self->peer, out);
-    s_write_endpoint (self->service, out);
+    s_address (msgpack_writing (out), (peer_address_t *) self);
 }
 
 void peer_address_read (peer_address_t *self, msgpack_cursor_t *cursor)
 {
-    const uint32_t more = s_open (cursor, ADDRESS_ELEMENTS);
-    s_read_endpoint (self->peer, cursor);
-    s_read_endpoint (self->service, cursor);
-    s_skip (cursor, more);
+    s_address ((msgpack_codec_t){.in = cursor}, self);
+}
+
+static void s_announcement (msgpack_codec_t codec, peer_announcement_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, ANNOUNCEMENT_ELEMENTS, 0);
+    msgpack_codec_u32 (codec, &self->node_id);
+    msgpack_codec_u64 (codec, &self->directory_id);
+    msgpack_codec_u64 (codec, &self->serial);
+    msgpack_codec_require (codec, self->node_id != 0 && self->serial <= INT64_MAX);
+    s_address (codec, &self->address);
+    msgpack_codec_bool (codec, &self->is_advertised[PEER_FOR_NODES]);
+    msgpack_codec_bool (codec, &self->is_advertised[PEER_FOR_CLIENTS]);
+    msgpack_codec_count (codec, &self->left_count, PEER_LEFT_MAX);
+    for (uint32_t i = 0; i < self->left_count; i++) {
+        msgpack_codec_u64 (codec, &self->left[i]);
+    }
+    msgpack_codec_skip (codec, rest, SKIP_DEPTH);
 }
 
 void peer_announcement_write (const peer_announcement_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, ANNOUNCEMENT_ELEMENTS);
-    msgpack_write_uint (out, self->node_id);
-    msgpack_write_uint (out, self->directory_id);
-    msgpack_write_uint (out, self->serial);
-    peer_address_write (&self->address, out);
-    msgpack_write_bool (out, self->is_advertised[PEER_FOR_NODES]);
-    msgpack_write_bool (out, self->is_advertised[PEER_FOR_CLIENTS]);
-    msgpack_write_array (out, self->left_count);
-    for (uint32_t i = 0; i < self->left_count; i++) {
-        msgpack_write_uint (out, self->left[i]);
-    }
+    s_announcement (msgpack_writing (out), (peer_announcement_t *) self);
 }
 
 void peer_announcement_read (peer_announcement_t *self, msgpack_cursor_t *cursor)
 {
     *self = (peer_announcement_t){0};
-    const uint32_t more = s_open (cursor, ANNOUNCEMENT_ELEMENTS);
-    self->node_id = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    self->directory_id = msgpack_cursor_uint (cursor);
-    self->serial = msgpack_cursor_uint_max (cursor, INT64_MAX);
-    peer_address_read (&self->address, cursor);
-    self->is_advertised[PEER_FOR_NODES] = msgpack_cursor_bool (cursor);
-    self->is_advertised[PEER_FOR_CLIENTS] = msgpack_cursor_bool (cursor);
-    const uint32_t count = msgpack_cursor_array (cursor);
-    if (count > PEER_LEFT_MAX || self->node_id == 0) {
-        msgpack_cursor_fail (cursor);
+    s_announcement ((msgpack_codec_t){.in = cursor}, self);
+}
+
+static void s_whereabouts (msgpack_codec_t codec, peer_whereabouts_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, WHEREABOUTS_ELEMENTS, 0);
+    msgpack_codec_u64 (codec, &self->directory_id);
+    const uint32_t more_offers = msgpack_codec_enter (codec, PEER_OFFERS, 0);
+    for (size_t i = 0; i < PEER_OFFERS; i++) {
+        s_endpoint (codec, self->offers[i]);
     }
-    while (cursor->rc == 0 && self->left_count < count) {
-        self->left[self->left_count++] = msgpack_cursor_uint (cursor);
-    }
-    s_skip (cursor, more);
+    msgpack_codec_skip (codec, more_offers, SKIP_DEPTH);
+    msgpack_codec_u64 (codec, &self->reach.boot_id);
+    s_address (codec, &self->reach.reached);
+    s_address (codec, &self->reach.failed);
+    msgpack_codec_skip (codec, rest, SKIP_DEPTH);
 }
 
 void peer_whereabouts_write (const peer_whereabouts_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, WHEREABOUTS_ELEMENTS);
-    msgpack_write_uint (out, self->directory_id);
-    msgpack_write_array (out, PEER_OFFERS);
-    for (size_t i = 0; i < PEER_OFFERS; i++) {
-        s_write_endpoint (self->offers[i], out);
-    }
-    msgpack_write_uint (out, self->reach.boot_id);
-    peer_address_write (&self->reach.reached, out);
-    peer_address_write (&self->reach.failed, out);
+    s_whereabouts (msgpack_writing (out), (peer_whereabouts_t *) self);
 }
 
 void peer_whereabouts_read (peer_whereabouts_t *self, msgpack_cursor_t *cursor)
 {
     *self = (peer_whereabouts_t){0};
-    const uint32_t more = s_open (cursor, WHEREABOUTS_ELEMENTS);
-    self->directory_id = msgpack_cursor_uint (cursor);
-    const uint32_t more_offers = s_open (cursor, PEER_OFFERS);
-    for (size_t i = 0; i < PEER_OFFERS; i++) {
-        s_read_endpoint (self->offers[i], cursor);
-    }
-    s_skip (cursor, more_offers);
-    self->reach.boot_id = msgpack_cursor_uint (cursor);
-    peer_address_read (&self->reach.reached, cursor);
-    peer_address_read (&self->reach.failed, cursor);
-    s_skip (cursor, more);
+    s_whereabouts ((msgpack_codec_t){.in = cursor}, self);
 }
