@@ -1,61 +1,71 @@
 #include "raft/group/raft_revival_wire.h"
 
-#include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_admin.h"
+#include "transport/protocol/msgpack_codec.h"
 
 enum { STEP_ELEMENTS = 7, SURVIVOR_ELEMENTS = 13 };
 
-void raft_revival_step_write (const raft_revival_step_t *self, dt_buffer_t *out)
+// Neither reader looks at what follows the known elements.
+static void s_step (msgpack_codec_t codec, raft_revival_step_t *self)
 {
-    msgpack_write_array (out, STEP_ELEMENTS);
-    msgpack_write_uint (out, self->kind);
-    msgpack_write_uint (out, self->revival);
-    msgpack_write_uint (out, self->source);
-    msgpack_write_uint (out, self->commit);
-    msgpack_write_uint (out, self->last);
-    msgpack_write_uint (out, self->last_term);
-    protocol_ids_write (out, self->invited.ids, self->invited.count);
+    (void) msgpack_codec_enter (codec, STEP_ELEMENTS, 0);
+    msgpack_codec_u32 (codec, &self->kind);
+    msgpack_codec_u64 (codec, &self->revival);
+    msgpack_codec_u32 (codec, &self->source);
+    msgpack_codec_u64 (codec, &self->commit);
+    msgpack_codec_u64 (codec, &self->last);
+    msgpack_codec_u64 (codec, &self->last_term);
+    msgpack_codec_require (codec, self->kind <= RAFT_REVIVAL_SUPERSEDE &&
+                                      self->revival <= RAFT_REVIVALS_MAX);
+    raft_node_list_t listed = self->invited;
+    msgpack_codec_u32s (codec, listed.ids, &listed.count, RAFT_CONFIG_NODES_MAX);
+    for (uint32_t i = 0; codec.in && i < listed.count; i++) {
+        msgpack_codec_require (codec, raft_node_list_add (&self->invited, listed.ids[i]));
+    }
 }
 
-static uint32_t s_read_32 (msgpack_cursor_t *cursor)
+void raft_revival_step_write (const raft_revival_step_t *self, dt_buffer_t *out)
 {
-    return (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+    s_step (msgpack_writing (out), (raft_revival_step_t *) self);
 }
 
 bool raft_revival_step_read (raft_revival_step_t *self, msgpack_slice_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, bytes.data, bytes.bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
+    const msgpack_codec_t codec = MSGPACK_READING (bytes.data, bytes.bytes);
     *self = (raft_revival_step_t){0};
-    self->kind = (raft_revival_kind_t) msgpack_cursor_uint_max (&cursor, RAFT_REVIVAL_SUPERSEDE);
-    self->revival = msgpack_cursor_uint_max (&cursor, RAFT_REVIVALS_MAX);
-    self->source = s_read_32 (&cursor);
-    self->commit = msgpack_cursor_uint (&cursor);
-    self->last = msgpack_cursor_uint (&cursor);
-    self->last_term = msgpack_cursor_uint (&cursor);
-    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
-        if (!raft_node_list_add (&self->invited, s_read_32 (&cursor))) {
-            return false;
-        }
+    s_step (codec, self);
+    return codec.in->rc == 0;
+}
+
+// All but the last element, which is the configuration.
+static void s_survivor (msgpack_codec_t codec, raft_survivor_t *self)
+{
+    (void) msgpack_codec_enter (codec, SURVIVOR_ELEMENTS, 0);
+    msgpack_codec_u32 (codec, &self->node);
+    msgpack_codec_u32 (codec, &self->flags);
+    msgpack_codec_u64 (codec, &self->directory_id);
+    msgpack_codec_u64 (codec, &self->term);
+    msgpack_codec_u32 (codec, &self->leader);
+    msgpack_codec_u64 (codec, &self->commit);
+    msgpack_codec_u64 (codec, &self->commit_term);
+    msgpack_codec_u64 (codec, &self->last);
+    msgpack_codec_u64 (codec, &self->last_term);
+    msgpack_codec_u64 (codec, &self->last_wall_ms);
+    msgpack_codec_u64 (codec, &self->index_offset);
+    uint32_t numbers = 2 * self->runs_count;
+    msgpack_codec_count (codec, &numbers, 2 * RAFT_TERM_RUNS_MAX);
+    msgpack_codec_require (codec, numbers % 2 == 0);
+    if (codec.in) {
+        self->runs_count = numbers / 2;
     }
-    return elements >= STEP_ELEMENTS && cursor.rc == 0;
+    for (uint32_t i = 0; i < self->runs_count; i++) {
+        msgpack_codec_u64 (codec, &self->runs[i].first);
+        msgpack_codec_u64 (codec, &self->runs[i].term);
+    }
 }
 
 void raft_survivor_write (const raft_survivor_t *self, dt_buffer_t *out)
 {
-    const uint64_t numbers[] = {self->node,      self->flags,        self->directory_id, self->term,
-                                self->leader,    self->commit,       self->commit_term,  self->last,
-                                self->last_term, self->last_wall_ms, self->index_offset};
-    msgpack_write_array (out, SURVIVOR_ELEMENTS);
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
-        msgpack_write_uint (out, numbers[i]);
-    }
-    msgpack_write_array (out, 2 * self->runs_count);
-    for (uint32_t i = 0; i < self->runs_count; i++) {
-        msgpack_write_uint (out, self->runs[i].first);
-        msgpack_write_uint (out, self->runs[i].term);
-    }
+    s_survivor (msgpack_writing (out), (raft_survivor_t *) self);
     dt_buffer_t config = {0};
     if (self->config.voters.count > 0) {
         raft_config_encode (&self->config, &config);
@@ -66,31 +76,10 @@ void raft_survivor_write (const raft_survivor_t *self, dt_buffer_t *out)
 
 bool raft_survivor_read (raft_survivor_t *self, msgpack_slice_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, bytes.data, bytes.bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
+    const msgpack_codec_t codec = MSGPACK_READING (bytes.data, bytes.bytes);
     *self = (raft_survivor_t){0};
-    self->node = s_read_32 (&cursor);
-    self->flags = s_read_32 (&cursor);
-    self->directory_id = msgpack_cursor_uint (&cursor);
-    self->term = msgpack_cursor_uint (&cursor);
-    self->leader = s_read_32 (&cursor);
-    self->commit = msgpack_cursor_uint (&cursor);
-    self->commit_term = msgpack_cursor_uint (&cursor);
-    self->last = msgpack_cursor_uint (&cursor);
-    self->last_term = msgpack_cursor_uint (&cursor);
-    self->last_wall_ms = msgpack_cursor_uint (&cursor);
-    self->index_offset = msgpack_cursor_uint (&cursor);
-    const uint32_t numbers = msgpack_cursor_array (&cursor);
-    if (elements < SURVIVOR_ELEMENTS || numbers % 2 != 0 || numbers / 2 > RAFT_TERM_RUNS_MAX) {
-        return false;
-    }
-    self->runs_count = numbers / 2;
-    for (uint32_t i = 0; i < self->runs_count; i++) {
-        self->runs[i].first = msgpack_cursor_uint (&cursor);
-        self->runs[i].term = msgpack_cursor_uint (&cursor);
-    }
-    const msgpack_slice_t config = msgpack_cursor_bytes (&cursor);
-    return cursor.rc == 0 && (config.bytes == 0 ||
-                              raft_config_decode (config.data, config.bytes, &self->config) == 0);
+    s_survivor (codec, self);
+    const msgpack_slice_t config = msgpack_cursor_bytes (codec.in);
+    return codec.in->rc == 0 && (config.bytes == 0 || raft_config_decode (config.data, config.bytes,
+                                                                          &self->config) == 0);
 }

@@ -1,7 +1,7 @@
 #include "raft/hosting/raft_call_wire.h"
 
 #include "base/dt_error.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 #include "transport/protocol/protocol.h"
 
 enum { CALL_ELEMENTS = 9, REPLY_ELEMENTS = 6 };
@@ -11,92 +11,71 @@ int raft_wire_code (uint32_t number)
     return number < (uint32_t) -DT_ERR_MALFORMED ? (int) number : -(int) number;
 }
 
+static void s_call (msgpack_codec_t codec, raft_wire_call_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, CALL_ELEMENTS, 0);
+    msgpack_codec_u64 (codec, &self->id);
+    msgpack_codec_u64 (codec, &self->directory_id);
+    msgpack_codec_u64 (codec, &self->call.epoch.generation);
+    msgpack_codec_u64 (codec, &self->call.epoch.term);
+    msgpack_codec_u32 (codec, &self->timeout_ms);
+    msgpack_codec_bool (codec, &self->is_message);
+    msgpack_codec_u32 (codec, &self->call.group_id);
+    msgpack_codec_u32 (codec, &self->call.operation);
+    msgpack_codec_u32 (codec, &self->call.read_mode);
+    msgpack_codec_require (codec, self->timeout_ms <= PROTOCOL_TIMEOUT_MS_MAX);
+    msgpack_codec_require (codec, self->call.read_mode <= UINT8_MAX);
+    msgpack_codec_leave (codec, rest);
+}
+
+static void s_reply (msgpack_codec_t codec, raft_wire_reply_t *self)
+{
+    uint32_t code = (uint32_t) (self->code < 0 ? -self->code : self->code);
+    uint32_t reason = self->reason;
+    uint32_t rest = msgpack_codec_enter (codec, REPLY_ELEMENTS, reason != 0);
+    msgpack_codec_u64 (codec, &self->id);
+    msgpack_codec_u32 (codec, &self->outcome);
+    msgpack_codec_u32 (codec, &code);
+    msgpack_codec_u64 (codec, &self->index);
+    msgpack_codec_u32 (codec, &self->leader_id);
+    msgpack_codec_str (codec, &self->text);
+    if (msgpack_codec_is_next (codec, MSGPACK_KIND_UINT, true) && msgpack_codec_take (&rest, 1)) {
+        msgpack_codec_u32 (codec, &reason);
+    }
+    msgpack_codec_require (codec, self->outcome <= RAFT_CALL_EARLY);
+    msgpack_codec_require (codec, code <= UINT16_MAX && reason <= UINT16_MAX);
+    msgpack_codec_leave (codec, rest);
+    if (codec.in && codec.in->rc == 0) {
+        self->code = raft_wire_code (code);
+        self->reason = (uint16_t) reason;
+    }
+}
+
 void raft_wire_call_write (dt_buffer_t *head, const raft_wire_call_t *call)
 {
-    msgpack_write_array (head, CALL_ELEMENTS);
-    msgpack_write_uint (head, call->id);
-    msgpack_write_uint (head, call->directory_id);
-    msgpack_write_uint (head, call->call.epoch.generation);
-    msgpack_write_uint (head, call->call.epoch.term);
-    msgpack_write_uint (head, call->timeout_ms);
-    msgpack_write_bool (head, call->is_message);
-    msgpack_write_uint (head, call->call.group_id);
-    msgpack_write_uint (head, call->call.operation);
-    msgpack_write_uint (head, call->call.read_mode);
+    s_call (msgpack_writing (head), (raft_wire_call_t *) call);
 }
 
 void raft_wire_reply_write (dt_buffer_t *head, const raft_wire_reply_t *reply)
 {
-    msgpack_write_array (head, REPLY_ELEMENTS + (reply->reason != 0));
-    msgpack_write_uint (head, reply->id);
-    msgpack_write_uint (head, reply->outcome);
-    msgpack_write_uint (head, (uint64_t) (reply->code < 0 ? -reply->code : reply->code));
-    msgpack_write_uint (head, reply->index);
-    msgpack_write_uint (head, reply->leader_id);
-    msgpack_write_str (head, reply->text.data, (uint32_t) reply->text.bytes);
-    if (reply->reason) {
-        msgpack_write_uint (head, reply->reason);
-    }
-}
-
-static uint32_t s_read_u32 (msgpack_cursor_t *cursor, uint32_t limit)
-{
-    return (uint32_t) msgpack_cursor_uint_max (cursor, limit);
-}
-
-// Skip the elements of a later version, and take the rest as the body.
-static bool s_read_body (msgpack_cursor_t *cursor, uint32_t elements, uint32_t known,
-                         const uint8_t *end, msgpack_slice_t *body)
-{
-    for (uint32_t i = known; i < elements && cursor->rc == 0; i++) {
-        msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX);
-    }
-    size_t bytes = msgpack_cursor_left (cursor);
-    if (cursor->rc != 0 || elements < known || bytes > RAFT_CALL_BYTES_MAX) {
-        return false;
-    }
-    *body = (msgpack_slice_t){end - bytes, bytes};
-    return true;
+    s_reply (msgpack_writing (head), (raft_wire_reply_t *) reply);
 }
 
 bool raft_wire_call_read (raft_wire_call_t *call, const uint8_t *data, size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t elements = msgpack_cursor_array (&cursor);
-    *call = (raft_wire_call_t){.id = msgpack_cursor_uint (&cursor)};
-    call->directory_id = msgpack_cursor_uint (&cursor);
-    call->call.epoch.generation = msgpack_cursor_uint (&cursor);
-    call->call.epoch.term = msgpack_cursor_uint (&cursor);
-    call->timeout_ms = s_read_u32 (&cursor, PROTOCOL_TIMEOUT_MS_MAX);
-    call->is_message = msgpack_cursor_bool (&cursor);
-    call->call.group_id = s_read_u32 (&cursor, UINT32_MAX);
-    call->call.operation = s_read_u32 (&cursor, UINT32_MAX);
-    call->call.read_mode = s_read_u32 (&cursor, UINT8_MAX);
-    msgpack_slice_t body;
-    if (cursor.rc != 0 || !s_read_body (&cursor, elements, CALL_ELEMENTS, data + bytes, &body)) {
-        return false;
-    }
-    call->call.body = body.data;
-    call->call.bytes = body.bytes;
-    return true;
+    const msgpack_codec_t codec = MSGPACK_READING (data, bytes);
+    *call = (raft_wire_call_t){0};
+    s_call (codec, call);
+    call->call.body = codec.in->place;
+    call->call.bytes = msgpack_cursor_left (codec.in);
+    return codec.in->rc == 0 && call->call.bytes <= RAFT_CALL_BYTES_MAX;
 }
 
 bool raft_wire_reply_read (raft_wire_reply_t *reply, const uint8_t *data, size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t elements = msgpack_cursor_array (&cursor);
-    *reply = (raft_wire_reply_t){.id = msgpack_cursor_uint (&cursor)};
-    reply->outcome = s_read_u32 (&cursor, RAFT_CALL_EARLY);
-    reply->code = raft_wire_code (s_read_u32 (&cursor, UINT16_MAX));
-    reply->index = msgpack_cursor_uint (&cursor);
-    reply->leader_id = s_read_u32 (&cursor, UINT32_MAX);
-    reply->text = msgpack_cursor_bytes (&cursor);
-    if (elements > REPLY_ELEMENTS && msgpack_cursor_kind (&cursor) == MSGPACK_KIND_UINT) {
-        reply->reason = (uint16_t) s_read_u32 (&cursor, UINT16_MAX);
-        elements--;
-    }
-    return cursor.rc == 0 &&
-           s_read_body (&cursor, elements, REPLY_ELEMENTS, data + bytes, &reply->body);
+    const msgpack_codec_t codec = MSGPACK_READING (data, bytes);
+    *reply = (raft_wire_reply_t){0};
+    s_reply (codec, reply);
+    reply->body = (msgpack_slice_t){codec.in->place, msgpack_cursor_left (codec.in)};
+    return codec.in->rc == 0 && reply->body.bytes <= RAFT_CALL_BYTES_MAX;
 }
