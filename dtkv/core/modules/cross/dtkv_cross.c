@@ -4,6 +4,7 @@
 
 #include "raft/core/raft_room.h"
 #include "raft/session/dtkv_helpers.h"
+#include "transport/protocol/msgpack_codec.h"
 
 // A step and a verdict each consist of numbers, followed by slices. Each is encoded as an array of one bin,
 // which the actors on its way pass over at once. The bin has a number with a bit for each field that is
@@ -15,11 +16,6 @@ typedef struct {
 #define LAYOUT(type, first_slice)                                                                  \
     ((s_layout_t){offsetof (type, first_slice) / sizeof (uint64_t),                                \
                   (sizeof (type) - offsetof (type, first_slice)) / sizeof (msgpack_slice_t)})
-
-static void s_write_bytes (dt_buffer_t *out, msgpack_slice_t bytes)
-{
-    msgpack_write_bin (out, bytes.data, (uint32_t) bytes.bytes);
-}
 
 _Static_assert (sizeof (dtkv_cross_step_t) < 64 * sizeof (uint64_t), "each field has a bit");
 
@@ -105,35 +101,31 @@ bool dtkv_verdict_read (dtkv_verdict_t *self, msgpack_slice_t body)
     return s_read (self, LAYOUT (dtkv_verdict_t, freed), body) && self->kind < DTKV_VERDICT_KINDS;
 }
 
+static void s_vote (msgpack_codec_t codec, dtkv_vote_t *self)
+{
+    msgpack_codec_u32 (codec, &self->group);
+    msgpack_codec_u32 (codec, &self->code);
+    msgpack_codec_require (codec, self->code <= INT8_MAX);
+    msgpack_codec_u32 (codec, &self->failed_item);
+    msgpack_codec_u64 (codec, &self->ticket);
+    msgpack_codec_u64 (codec, &self->stamp);
+    msgpack_codec_require (codec, self->stamp <= INT64_MAX);
+    msgpack_codec_bool (codec, &self->is_provisional);
+    msgpack_codec_bin (codec, &self->outcome);
+    msgpack_codec_bin (codec, &self->answers);
+    msgpack_codec_bin (codec, &self->reply);
+    msgpack_codec_bin (codec, &self->changed);
+    msgpack_codec_bin (codec, &self->readings);
+    msgpack_codec_bin (codec, &self->returning);
+}
+
 void dtkv_vote_write (const dtkv_vote_t *self, dt_buffer_t *out)
 {
-    msgpack_write_uint (out, self->group);
-    msgpack_write_uint (out, self->code);
-    msgpack_write_uint (out, self->failed_item);
-    msgpack_write_uint (out, self->ticket);
-    msgpack_write_uint (out, self->stamp);
-    msgpack_write_bool (out, self->is_provisional);
-    s_write_bytes (out, self->outcome);
-    s_write_bytes (out, self->answers);
-    s_write_bytes (out, self->reply);
-    s_write_bytes (out, self->changed);
-    s_write_bytes (out, self->readings);
-    s_write_bytes (out, self->returning);
+    s_vote (msgpack_writing (out), (dtkv_vote_t *) self);
 }
 
 bool dtkv_vote_read (dtkv_vote_t *self, msgpack_cursor_t *cursor)
 {
-    self->group = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    self->code = (uint32_t) msgpack_cursor_uint_max (cursor, INT8_MAX);
-    self->failed_item = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    self->ticket = msgpack_cursor_uint (cursor);
-    self->stamp = msgpack_cursor_uint_max (cursor, INT64_MAX);
-    self->is_provisional = msgpack_cursor_bool (cursor);
-    self->outcome = msgpack_cursor_bytes (cursor);
-    self->answers = msgpack_cursor_bytes (cursor);
-    self->reply = msgpack_cursor_bytes (cursor);
-    self->changed = msgpack_cursor_bytes (cursor);
-    self->readings = msgpack_cursor_bytes (cursor);
-    self->returning = msgpack_cursor_bytes (cursor);
+    s_vote ((msgpack_codec_t){.in = cursor}, self);
     return cursor->rc == 0;
 }

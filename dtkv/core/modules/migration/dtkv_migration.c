@@ -4,7 +4,7 @@
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_record.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 #include "transport/protocol/protocol_code.h"
 
 enum { ELEMENTS = 20 };
@@ -77,63 +77,66 @@ void dtkv_departure_end (dtkv_departure_t *self, uint32_t phase, msgpack_slice_t
     dtkv_buffer_set (&self->note, note.data, note.bytes);
 }
 
-static void s_write_bytes (dt_buffer_t *out, const dt_buffer_t *bytes)
+static void s_buffer (msgpack_codec_t codec, dt_buffer_t *buffer, size_t bytes_max)
 {
-    msgpack_write_bin (out, bytes->data, (uint32_t) bytes->bytes);
+    msgpack_slice_t bytes = dtkv_slice_of (buffer);
+    msgpack_codec_bin (codec, &bytes);
+    msgpack_codec_require (codec, bytes.bytes <= bytes_max);
+    if (codec.in && codec.in->rc == 0) {
+        dt_buffer_append (buffer, bytes.data, bytes.bytes);
+    }
+}
+
+// The elements that are always there.
+static void s_required (msgpack_codec_t codec, dtkv_tree_t *tree)
+{
+    dtkv_migration_t *self = tree->migration;
+    dtkv_departure_t *departure = &self->departure;
+    uint64_t counts = self->arrival.pages | tree->revivals << DTKV_REVIVALS_SHIFT;
+    msgpack_codec_u64 (codec, &tree->index_offset);
+    msgpack_codec_u64 (codec, &self->switch_index);
+    msgpack_codec_u64 (codec, &self->purge_ms);
+    msgpack_codec_bool (codec, &self->made_mount);
+    msgpack_codec_u64 (codec, &departure->token);
+    msgpack_codec_u64 (codec, &departure->attempt);
+    msgpack_codec_u64 (codec, &departure->frozen_index);
+    msgpack_codec_u64 (codec, &departure->switch_index);
+    msgpack_codec_u64 (codec, &departure->thaw_ms);
+    msgpack_codec_u32 (codec, &departure->phase);
+    msgpack_codec_require (codec, departure->phase <= PROTOCOL_SUBTREE_CANCELLED);
+    msgpack_codec_u32 (codec, &departure->target);
+    msgpack_codec_u32 (codec, &departure->holder);
+    msgpack_codec_u64 (codec, &self->arrival.attempt);
+    msgpack_codec_u64 (codec, &counts);
+    msgpack_codec_u32 (codec, &self->arrival.source);
+    msgpack_codec_bool (codec, &self->arrival.is_complete);
+    s_buffer (codec, &departure->path, DTKV_KEY_BYTES_CEILING);
+    s_buffer (codec, &departure->note, PROTOCOL_SUBTREE_NOTE_BYTES_MAX);
+    s_buffer (codec, &self->arrival.top, DTKV_NODE_BYTES);
+    s_buffer (codec, &tree->hidden.path, DTKV_KEY_BYTES_CEILING);
+    if (codec.in) {
+        tree->revivals = counts >> DTKV_REVIVALS_SHIFT;
+        self->arrival.pages = counts - (tree->revivals << DTKV_REVIVALS_SHIFT);
+    }
 }
 
 void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
 {
     const dtkv_migration_t *self = tree->migration;
-    const dtkv_departure_t *departure = &self->departure;
     if (!self->is_used) {
         return;
     }
     const uint32_t lists = tree->mounts.border_bytes > 0 ? DTKV_BORDER_KINDS : 0;
     msgpack_write_array (out, ELEMENTS + (self->line.bytes > 0) + lists);
-    msgpack_write_uint (out, tree->index_offset);
-    msgpack_write_uint (out, self->switch_index);
-    msgpack_write_uint (out, self->purge_ms);
-    msgpack_write_bool (out, self->made_mount);
-    msgpack_write_uint (out, departure->token);
-    msgpack_write_uint (out, departure->attempt);
-    msgpack_write_uint (out, departure->frozen_index);
-    msgpack_write_uint (out, departure->switch_index);
-    msgpack_write_uint (out, departure->thaw_ms);
-    msgpack_write_uint (out, departure->phase);
-    msgpack_write_uint (out, departure->target);
-    msgpack_write_uint (out, departure->holder);
-    msgpack_write_uint (out, self->arrival.attempt);
-    msgpack_write_uint (out, self->arrival.pages | tree->revivals << DTKV_REVIVALS_SHIFT);
-    msgpack_write_uint (out, self->arrival.source);
-    msgpack_write_bool (out, self->arrival.is_complete);
-    s_write_bytes (out, &departure->path);
-    s_write_bytes (out, &departure->note);
-    s_write_bytes (out, &self->arrival.top);
-    s_write_bytes (out, &tree->hidden.path);
+    s_required (msgpack_writing (out), (dtkv_tree_t *) tree);
     if (self->line.bytes > 0) {
-        s_write_bytes (out, &self->line);
+        msgpack_write_bin (out, self->line.data, (uint32_t) self->line.bytes);
     }
     for (uint32_t kind = 0; kind < lists; kind++) {
         dt_buffer_t run = {0};
         dtkv_borders_write (&tree->mounts, kind, &run);
-        s_write_bytes (out, &run);
+        msgpack_write_bin (out, run.data, (uint32_t) run.bytes);
         dt_buffer_deinit (&run);
-    }
-}
-
-static uint32_t s_read_32 (msgpack_cursor_t *cursor, uint32_t max)
-{
-    return (uint32_t) msgpack_cursor_uint_max (cursor, max);
-}
-
-static void s_read_bytes (msgpack_cursor_t *cursor, size_t bytes_max, dt_buffer_t *into)
-{
-    const msgpack_slice_t bytes = msgpack_cursor_bytes (cursor);
-    if (bytes.bytes > bytes_max) {
-        msgpack_cursor_fail (cursor);
-    } else {
-        dt_buffer_append (into, bytes.data, bytes.bytes);
     }
 }
 
@@ -154,40 +157,19 @@ bool dtkv_migration_read (dtkv_tree_t *tree, msgpack_slice_t encoded)
 {
     dtkv_migration_t *self = tree->migration;
     dtkv_mounts_t *mounts = &tree->mounts;
-    dtkv_departure_t *departure = &self->departure;
     dt_assert (!self->is_used);
     if (encoded.bytes == 0) {
         return true;
     }
     msgpack_cursor_t cursor = dtkv_cursor_of (encoded.data, encoded.bytes);
+    const msgpack_codec_t codec = {.in = &cursor};
     const uint32_t elements = msgpack_cursor_array (&cursor);
     self->is_used = true;
-    tree->index_offset = msgpack_cursor_uint (&cursor);
-    self->switch_index = msgpack_cursor_uint (&cursor);
-    self->purge_ms = msgpack_cursor_uint (&cursor);
-    self->made_mount = msgpack_cursor_bool (&cursor);
-    departure->token = msgpack_cursor_uint (&cursor);
-    departure->attempt = msgpack_cursor_uint (&cursor);
-    departure->frozen_index = msgpack_cursor_uint (&cursor);
-    departure->switch_index = msgpack_cursor_uint (&cursor);
-    departure->thaw_ms = msgpack_cursor_uint (&cursor);
-    departure->phase = s_read_32 (&cursor, PROTOCOL_SUBTREE_CANCELLED);
-    departure->target = s_read_32 (&cursor, UINT32_MAX);
-    departure->holder = s_read_32 (&cursor, UINT32_MAX);
-    self->arrival.attempt = msgpack_cursor_uint (&cursor);
-    const uint64_t counts = msgpack_cursor_uint (&cursor);
-    tree->revivals = counts >> DTKV_REVIVALS_SHIFT;
-    self->arrival.pages = counts - (tree->revivals << DTKV_REVIVALS_SHIFT);
-    self->arrival.source = s_read_32 (&cursor, UINT32_MAX);
-    self->arrival.is_complete = msgpack_cursor_bool (&cursor);
-    s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, &departure->path);
-    s_read_bytes (&cursor, PROTOCOL_SUBTREE_NOTE_BYTES_MAX, &departure->note);
-    s_read_bytes (&cursor, DTKV_NODE_BYTES, &self->arrival.top);
-    s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, &tree->hidden.path);
+    s_required (codec, tree);
     // The line is one optional element, and the borders are two.
     const uint32_t more = elements > ELEMENTS ? elements - ELEMENTS : 0;
     if (more % 2 == 1) {
-        s_read_bytes (&cursor, DTKV_MIGRATION_BYTES_MAX / 2, &self->line);
+        s_buffer (codec, &self->line, DTKV_MIGRATION_BYTES_MAX / 2);
     }
     msgpack_slice_t rest = {self->line.data, self->line.bytes};
     for (protocol_waiting_t move; protocol_waiting_next (&move, &rest);) {

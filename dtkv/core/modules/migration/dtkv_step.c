@@ -1,86 +1,73 @@
 #include "dtkv/core/modules/migration/dtkv_step.h"
 
 #include "raft/session/dtkv_helpers.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
 enum { STEP_ELEMENTS = 16, APPENDIX_ELEMENTS = 2, GUEST_ELEMENTS = 8 };
 
 // An index stays below the ids that clients choose for sessions, and adding to it cannot overflow.
 #define INDEX_MAX (DTKV_SESSION_CLIENT_CHOSEN / 2)
 
-static void s_write_slice (dt_buffer_t *out, msgpack_slice_t slice)
+static void s_step (msgpack_codec_t codec, dtkv_step_t *self)
 {
-    msgpack_write_bin (out, slice.data, (uint32_t) slice.bytes);
-}
-
-static uint32_t s_read_32 (msgpack_cursor_t *cursor)
-{
-    return (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+    const bool has_appendix = self->appendix.bytes > 0 || self->appendix_digest != 0;
+    uint32_t rest =
+        msgpack_codec_enter (codec, STEP_ELEMENTS, has_appendix ? APPENDIX_ELEMENTS : 0);
+    msgpack_codec_u32 (codec, &self->kind);
+    msgpack_codec_u64 (codec, &self->token);
+    msgpack_codec_u64 (codec, &self->attempt);
+    msgpack_codec_u64 (codec, &self->page);
+    msgpack_codec_u64 (codec, &self->source_index);
+    msgpack_codec_u64 (codec, &self->frozen_index);
+    msgpack_codec_u64 (codec, &self->source_ms);
+    msgpack_codec_u64 (codec, &self->size.keys);
+    msgpack_codec_u64 (codec, &self->size.bytes);
+    msgpack_codec_u32 (codec, &self->groups.source);
+    msgpack_codec_u32 (codec, &self->groups.target);
+    msgpack_codec_u32 (codec, &self->groups.holder);
+    msgpack_codec_bin (codec, &self->path);
+    msgpack_codec_bin (codec, &self->guests);
+    msgpack_codec_bin (codec, &self->data);
+    msgpack_codec_bool (codec, &self->is_last);
+    if (msgpack_codec_take (&rest, APPENDIX_ELEMENTS)) {
+        msgpack_codec_bin (codec, &self->appendix);
+        msgpack_codec_u64 (codec, &self->appendix_digest);
+    }
+    msgpack_codec_require (codec, rest == 0);
+    msgpack_codec_require (codec,
+                           self->source_index <= INDEX_MAX && self->frozen_index <= INDEX_MAX);
 }
 
 void dtkv_step_write (const dtkv_step_t *self, dt_buffer_t *out)
 {
-    const bool has_appendix = self->appendix.bytes > 0 || self->appendix_digest != 0;
-    msgpack_write_array (out, STEP_ELEMENTS + (has_appendix ? APPENDIX_ELEMENTS : 0));
-    msgpack_write_uint (out, self->kind);
-    msgpack_write_uint (out, self->token);
-    msgpack_write_uint (out, self->attempt);
-    msgpack_write_uint (out, self->page);
-    msgpack_write_uint (out, self->source_index);
-    msgpack_write_uint (out, self->frozen_index);
-    msgpack_write_uint (out, self->source_ms);
-    msgpack_write_uint (out, self->size.keys);
-    msgpack_write_uint (out, self->size.bytes);
-    msgpack_write_uint (out, self->groups.source);
-    msgpack_write_uint (out, self->groups.target);
-    msgpack_write_uint (out, self->groups.holder);
-    s_write_slice (out, self->path);
-    s_write_slice (out, self->guests);
-    s_write_slice (out, self->data);
-    msgpack_write_bool (out, self->is_last);
-    if (has_appendix) {
-        s_write_slice (out, self->appendix);
-        msgpack_write_uint (out, self->appendix_digest);
-    }
+    s_step (msgpack_writing (out), (dtkv_step_t *) self);
 }
 
 bool dtkv_step_read (dtkv_step_t *self, msgpack_slice_t payload)
 {
-    msgpack_cursor_t cursor = dtkv_cursor_of (payload.data, payload.bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    self->kind = s_read_32 (&cursor);
-    self->token = msgpack_cursor_uint (&cursor);
-    self->attempt = msgpack_cursor_uint (&cursor);
-    self->page = msgpack_cursor_uint (&cursor);
-    self->source_index = msgpack_cursor_uint_max (&cursor, INDEX_MAX);
-    self->frozen_index = msgpack_cursor_uint_max (&cursor, INDEX_MAX);
-    self->source_ms = msgpack_cursor_uint (&cursor);
-    self->size.keys = msgpack_cursor_uint (&cursor);
-    self->size.bytes = msgpack_cursor_uint (&cursor);
-    self->groups.source = s_read_32 (&cursor);
-    self->groups.target = s_read_32 (&cursor);
-    self->groups.holder = s_read_32 (&cursor);
-    self->path = msgpack_cursor_bytes (&cursor);
-    self->guests = msgpack_cursor_bytes (&cursor);
-    self->data = msgpack_cursor_bytes (&cursor);
-    self->is_last = msgpack_cursor_bool (&cursor);
-    const bool has_appendix = elements == STEP_ELEMENTS + APPENDIX_ELEMENTS;
-    self->appendix = has_appendix ? msgpack_cursor_bytes (&cursor) : (msgpack_slice_t){0};
-    self->appendix_digest = has_appendix ? msgpack_cursor_uint (&cursor) : 0;
-    return (has_appendix || elements == STEP_ELEMENTS) && msgpack_cursor_finished (&cursor);
+    const msgpack_codec_t codec = MSGPACK_READING (payload.data, payload.bytes);
+    *self = (dtkv_step_t){0};
+    s_step (codec, self);
+    return msgpack_cursor_finished (codec.in);
+}
+
+static void s_guest (msgpack_codec_t codec, dtkv_guest_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, GUEST_ELEMENTS, 0);
+    msgpack_codec_u64 (codec, &self->id);
+    msgpack_codec_u64 (codec, &self->principal);
+    msgpack_codec_u64 (codec, &self->ttl_ms);
+    msgpack_codec_u64 (codec, &self->heir);
+    msgpack_codec_u64 (codec, &self->identity.client_id);
+    msgpack_codec_u64 (codec, &self->identity.home_id);
+    msgpack_codec_u64 (codec, &self->identity.home_opened);
+    msgpack_codec_u32 (codec, &self->identity.home_group);
+    msgpack_codec_require (codec, rest == 0 && self->ttl_ms <= DTKV_TTL_MS_MAX);
 }
 
 void dtkv_guest_write (const dtkv_guest_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, GUEST_ELEMENTS);
-    msgpack_write_uint (out, self->id);
-    msgpack_write_uint (out, self->principal);
-    msgpack_write_uint (out, self->ttl_ms);
-    msgpack_write_uint (out, self->heir);
-    msgpack_write_uint (out, self->identity.client_id);
-    msgpack_write_uint (out, self->identity.home_id);
-    msgpack_write_uint (out, self->identity.home_opened);
-    msgpack_write_uint (out, self->identity.home_group);
+    s_guest (msgpack_writing (out), (dtkv_guest_t *) self);
 }
 
 bool dtkv_guest_next (dtkv_guest_t *self, msgpack_cursor_t *cursor)
@@ -88,14 +75,6 @@ bool dtkv_guest_next (dtkv_guest_t *self, msgpack_cursor_t *cursor)
     if (msgpack_cursor_left (cursor) == 0) {
         return false;
     }
-    dtkv_require_array (cursor, GUEST_ELEMENTS);
-    self->id = msgpack_cursor_uint (cursor);
-    self->principal = msgpack_cursor_uint (cursor);
-    self->ttl_ms = msgpack_cursor_uint_max (cursor, DTKV_TTL_MS_MAX);
-    self->heir = msgpack_cursor_uint (cursor);
-    self->identity.client_id = msgpack_cursor_uint (cursor);
-    self->identity.home_id = msgpack_cursor_uint (cursor);
-    self->identity.home_opened = msgpack_cursor_uint (cursor);
-    self->identity.home_group = s_read_32 (cursor);
+    s_guest ((msgpack_codec_t){.in = cursor}, self);
     return cursor->rc == 0;
 }

@@ -7,6 +7,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/topics/dtkv_message.h"
+#include "transport/protocol/msgpack_codec.h"
 #include "transport/protocol/protocol_ledger.h"
 
 enum { MARKER = 0xc3 };
@@ -328,17 +329,48 @@ const dtkv_errand_t *dtkv_tap_next_errand (const dtkv_tap_t *self, uint64_t afte
 
 // --- snapshots -------------------------------------------------------------------------------------
 
-static void s_write_errand (const dtkv_errand_t *self, dt_buffer_t *out)
+static void s_buffer (msgpack_codec_t codec, dt_buffer_t *buffer)
 {
-    const uint64_t numbers[] = {self->number, self->index,     self->time_ms, self->kind,
-                                self->group,  self->operation, self->above};
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
-        msgpack_write_uint (out, numbers[i]);
+    msgpack_slice_t bytes = dtkv_slice_of (buffer);
+    msgpack_codec_bin (codec, &bytes);
+    if (codec.in) {
+        dt_buffer_append (buffer, bytes.data, bytes.bytes);
     }
-    msgpack_write_bool (out, self->is_done);
-    s_write_bytes (out, dtkv_slice_of (&self->path));
-    s_write_bytes (out, dtkv_slice_of (&self->request));
-    s_write_bytes (out, dtkv_slice_of (&self->result));
+}
+
+static void s_errand (msgpack_codec_t codec, const dtkv_tap_t *tap, dtkv_errand_t *self)
+{
+    msgpack_codec_u64 (codec, &self->number);
+    msgpack_codec_u64 (codec, &self->index);
+    msgpack_codec_u64 (codec, &self->time_ms);
+    msgpack_codec_u32 (codec, &self->kind);
+    msgpack_codec_u32 (codec, &self->group);
+    msgpack_codec_u32 (codec, &self->operation);
+    msgpack_codec_u32 (codec, &self->above);
+    msgpack_codec_bool (codec, &self->is_done);
+    msgpack_codec_require (codec, self->number <= tap->sequence);
+    msgpack_codec_require (codec, self->kind != 0 && self->kind <= DTKV_ERRAND_VERIFY);
+    msgpack_codec_require (codec,
+                           self->operation <= UINT16_MAX && self->above <= DTKV_ABOVE_TAPPED);
+    s_buffer (codec, &self->path);
+    s_buffer (codec, &self->request);
+    s_buffer (codec, &self->result);
+}
+
+// The numbers and flags that follow a tap's name.
+static void s_state (msgpack_codec_t codec, dtkv_tap_t *self)
+{
+    msgpack_codec_u64 (codec, &self->stamp);
+    msgpack_codec_u64 (codec, &self->writer);
+    msgpack_codec_u32 (codec, &self->group);
+    msgpack_codec_u64 (codec, &self->sequence);
+    msgpack_codec_u64 (codec, &self->delivered);
+    msgpack_codec_bool (codec, &self->feed.is_stopped);
+    msgpack_codec_bool (codec, &self->has_gap);
+    msgpack_codec_bool (codec, &self->has_ended);
+    msgpack_codec_bool (codec, &self->is_tapped_above);
+    msgpack_codec_require (codec,
+                           self->sequence <= INT64_MAX / 2 && self->delivered <= self->sequence);
 }
 
 static void s_write_head (const dtkv_tap_t *self, dt_buffer_t *out)
@@ -346,22 +378,14 @@ static void s_write_head (const dtkv_tap_t *self, dt_buffer_t *out)
     msgpack_write_uint (out, self->id);
     s_write_bytes (out, dtkv_slice_of (&self->feed.topic));
     s_write_bytes (out, dtkv_slice_of (&self->feed.source));
-    msgpack_write_uint (out, self->stamp);
-    msgpack_write_uint (out, self->writer);
-    msgpack_write_uint (out, self->group);
-    msgpack_write_uint (out, self->sequence);
-    msgpack_write_uint (out, self->delivered);
-    msgpack_write_bool (out, self->feed.is_stopped);
-    msgpack_write_bool (out, self->has_gap);
-    msgpack_write_bool (out, self->has_ended);
-    msgpack_write_bool (out, self->is_tapped_above);
+    s_state (msgpack_writing (out), (dtkv_tap_t *) self);
     dt_buffer_t parts = {0};
     dtkv_borders_write (&self->parts, DTKV_ENCLAVE, &parts);
     s_write_bytes (out, dtkv_slice_of (&parts));
     dt_buffer_deinit (&parts);
     msgpack_write_uint (out, self->errand_count);
     for (size_t i = 0; i < self->errand_count; i++) {
-        s_write_errand (&self->errands[i], out);
+        s_errand (msgpack_writing (out), self, &self->errands[i]);
     }
 }
 
@@ -393,34 +417,6 @@ void dtkv_taps_write (const dtkv_taps_t *self, dt_buffer_t *out)
     }
 }
 
-static uint32_t s_read_32 (msgpack_cursor_t *cursor, uint32_t max)
-{
-    return (uint32_t) msgpack_cursor_uint_max (cursor, max);
-}
-
-static void s_read_buffer (msgpack_cursor_t *cursor, dt_buffer_t *into)
-{
-    const msgpack_slice_t bytes = msgpack_cursor_bytes (cursor);
-    dt_buffer_append (into, bytes.data, bytes.bytes);
-}
-
-static void s_read_errand (dtkv_tap_t *tap, msgpack_cursor_t *cursor)
-{
-    dtkv_errand_t *self = s_append_errand (tap, (dtkv_errand_t){0});
-    self->number = msgpack_cursor_uint_max (cursor, tap->sequence);
-    self->index = msgpack_cursor_uint (cursor);
-    self->time_ms = msgpack_cursor_uint (cursor);
-    self->kind = s_read_32 (cursor, DTKV_ERRAND_VERIFY);
-    dtkv_require (cursor, self->kind != 0);
-    self->group = s_read_32 (cursor, UINT32_MAX);
-    self->operation = s_read_32 (cursor, UINT16_MAX);
-    self->above = s_read_32 (cursor, DTKV_ABOVE_TAPPED);
-    self->is_done = msgpack_cursor_bool (cursor);
-    s_read_buffer (cursor, &self->path);
-    s_read_buffer (cursor, &self->request);
-    s_read_buffer (cursor, &self->result);
-}
-
 static msgpack_slice_t s_read_path (msgpack_cursor_t *cursor)
 {
     const msgpack_slice_t path = msgpack_cursor_bytes (cursor);
@@ -439,19 +435,12 @@ static void s_read_tap (dtkv_taps_t *taps, msgpack_cursor_t *cursor)
         return;
     }
     dtkv_tap_t *self = dtkv_taps_add (taps, name);
-    self->stamp = msgpack_cursor_uint (cursor);
-    self->writer = msgpack_cursor_uint (cursor);
-    self->group = s_read_32 (cursor, UINT32_MAX);
-    self->sequence = msgpack_cursor_uint_max (cursor, INT64_MAX / 2);
-    self->delivered = msgpack_cursor_uint_max (cursor, self->sequence);
-    self->feed.is_stopped = msgpack_cursor_bool (cursor);
-    self->has_gap = msgpack_cursor_bool (cursor);
-    self->has_ended = msgpack_cursor_bool (cursor);
-    self->is_tapped_above = msgpack_cursor_bool (cursor);
+    const msgpack_codec_t codec = {.in = cursor};
+    s_state (codec, self);
     dtkv_require (cursor,
                   dtkv_borders_read (&self->parts, DTKV_ENCLAVE, msgpack_cursor_bytes (cursor)));
     for (uint64_t left = msgpack_cursor_uint (cursor); left > 0 && cursor->rc == 0; left--) {
-        s_read_errand (self, cursor);
+        s_errand (codec, self, s_append_errand (self, (dtkv_errand_t){0}));
     }
     dtkv_require (cursor, self->id != 0 || self->errand_count == 1);
     while (cursor->rc == 0 && !msgpack_cursor_take_nil (cursor)) {
