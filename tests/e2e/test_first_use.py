@@ -119,6 +119,8 @@ def test_commands_that_create_paths_take_p(workspace):
         "import -p files --to h.i.j",
     ):
         typed(node, line)
+    check_equal(typed(node, "get e.f.g.k").lines, ["1"])
+    check_equal(typed(node, "get h.i.j.a%2Ejson").lines, ['{"k": 1}'])
 
 
 def test_dtctl_alone_shows_a_dozen_commands_that_work(workspace):

@@ -352,7 +352,10 @@ class Nodes(unittest.TestCase):
         world = World("a")
         world.do(do.get("x"))
         for frame in (b"\xc1", b"\x05", b"\x94\x01", b"\x91\x01"):
+            (link,) = world.engine.links.ready()
             world.engine.links.received(A, frame)
+            self.assertEqual(world.engine.links.ready(), [], frame)
+            self.assertIn("not valid in the Dongting protocol", link.trouble)
             world.do(do.get("x"))
 
     def test_without_any_node_the_error_says_what_is_wrong_with_each(self) -> None:
