@@ -99,8 +99,8 @@ CONFIG_CHANGES = (47, 48, 49)  # these may take a node its quorum, as they shoul
 
 
 def described_requests():
-    """Each request that docs/internals/PROTOCOL.md shows, unpacked."""
-    with open(os.path.join(lib.ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
+    """Each request of the protocol's test vectors, unpacked."""
+    with open(os.path.join(lib.ROOT, "tests/transport/protocol_vectors.txt"), encoding="utf-8") as page:
         vectors = re.findall(r"kind: request\nhex:([0-9a-f\s]+)\nread:", page.read())
     unpacker = msgpack.Unpacker(raw=True, strict_map_key=False)
     for vector in vectors:

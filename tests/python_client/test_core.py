@@ -434,8 +434,8 @@ class Words(unittest.TestCase):
                 world.result(work)
             self.assertEqual(raised.exception.reason, reason)
 
-    def test_replies_of_the_protocols_page_are_read(self) -> None:
-        with open(os.path.join(ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
+    def test_replies_of_the_test_vectors_are_read(self) -> None:
+        with open(os.path.join(ROOT, "tests/transport/protocol_vectors.txt"), encoding="utf-8") as page:
             vectors = re.findall(r"kind: reply\nhex: ([0-9a-f \n]*)\nread: (.*)", page.read())
         self.assertGreater(len(vectors), 20)
         for frame, read in vectors:

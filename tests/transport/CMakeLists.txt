@@ -16,7 +16,7 @@ dt_test (test_port_libzmq SOURCES test_port_libzmq.c port_fixture.c
 dt_test (test_zmtp_clients SOURCES test_zmtp_clients.c LINK dt_transport_zmtp dt_base_posix Threads::Threads)
 dt_test (test_zmtp_limits SOURCES test_zmtp_limits.c LINK dt_transport_zmtp dt_base_posix)
 
-# These read docs/internals/PROTOCOL.md and docs/internals/PEER_PROTOCOL.md.
+# These read the protocols' pages, protocol_vectors.txt and peer_vectors.txt.
 foreach (name test_protocol_document test_protocol_vectors test_peer_protocol)
     dt_test (${name} SOURCES ${name}.c document.c vector.c LINK dt_protocol)
     target_compile_definitions (${name} PRIVATE DT_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

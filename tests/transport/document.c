@@ -10,7 +10,7 @@
 char *document_read (const char *name)
 {
     char path[512];
-    snprintf (path, sizeof path, "%s/docs/%s", DT_SOURCE_DIR, name);
+    snprintf (path, sizeof path, "%s/%s", DT_SOURCE_DIR, name);
     FILE *file = fopen (path, "rb");
     ck_assert_ptr_nonnull (file);
     size_t room = 1 << 20;

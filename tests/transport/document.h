@@ -1,4 +1,4 @@
-// document - reads files of docs/ for the tests that compare them with the code.
+// document - reads pages and vector files for the tests that compare them with the code.
 
 #ifndef DOCUMENT_H
 #define DOCUMENT_H
@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-// The whole of docs/NAME, zero-terminated; free with free ().
+// The whole file, named from the root of the source tree. Zero-terminated; free with free ().
 char *document_read (const char *name);
 
 // Cut the next line off *text; false at the end. The line ends where the newline was.

@@ -17,7 +17,7 @@ static const peer_header_t s_header = {
 static void s_check_table (const char *title, const document_row_t *code, int code_count)
 {
     document_row_t rows[16];
-    char *text = document_read ("internals/PEER_PROTOCOL.md");
+    char *text = document_read ("docs/internals/PEER_PROTOCOL.md");
     int count = document_table (text, title, 0, 1, rows, 16);
     document_compare (rows, count, code, code_count);
     free (text);
@@ -135,9 +135,10 @@ static void s_check_vector (const vector_t *vector)
     }
 }
 
-START_TEST (every_vector_of_the_document_holds)
+// Returns how many vectors the file has.
+static int s_check_file (const char *file)
 {
-    char *document = document_read ("internals/PEER_PROTOCOL.md");
+    char *document = document_read (file);
     char *text = document;
     vector_t vector;
     int count = 0;
@@ -146,8 +147,14 @@ START_TEST (every_vector_of_the_document_holds)
         dt_buffer_deinit (&vector.frame);
         count++;
     }
-    ck_assert_int_ge (count, 15);
     free (document);
+    return count;
+}
+
+START_TEST (every_vector_of_the_document_holds)
+{
+    ck_assert_int_ge (s_check_file ("tests/transport/peer_vectors.txt"), 18);
+    ck_assert_int_ge (s_check_file ("docs/internals/PEER_PROTOCOL.md"), 1);
 }
 END_TEST
 

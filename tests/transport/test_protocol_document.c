@@ -17,7 +17,7 @@
     do {                                                                                           \
         static const document_row_t code[] = {__VA_ARGS__};                                        \
         document_row_t rows[64];                                                                   \
-        char *text = document_read ("internals/PROTOCOL.md");                                                \
+        char *text = document_read ("docs/internals/PROTOCOL.md");                                                \
         int count = document_table (text, title, number_column, name_column, rows, 64);            \
         document_compare (rows, count, code, sizeof code / sizeof *code);                          \
         free (text);                                                                               \
@@ -28,7 +28,7 @@
 
 START_TEST (operations_are_those_of_the_document)
 {
-    char *text = document_read ("reference/OPERATIONS.md");
+    char *text = document_read ("docs/reference/OPERATIONS.md");
     char *place = strstr (text, "| number | operation | body |");
     ck_assert_ptr_nonnull (place);
     char *line, *cells[4];
@@ -60,7 +60,7 @@ END_TEST
 
 START_TEST (settings_of_groups_are_in_the_document)
 {
-    char *text = document_read ("internals/PROTOCOL.md");
+    char *text = document_read ("docs/internals/PROTOCOL.md");
     char *place = strstr (text, "- **config_set** ");
     ck_assert_ptr_nonnull (place);
     *strstr (place, "- **config_prepare** ") = 0;
@@ -75,7 +75,7 @@ END_TEST
 
 START_TEST (request_flags_are_those_of_the_document)
 {
-    char *text = document_read ("internals/PROTOCOL.md");
+    char *text = document_read ("docs/internals/PROTOCOL.md");
     char *flags = strstr (text, "Request flags");
     ck_assert_ptr_nonnull (flags);
     static const document_row_t code[] = {PROTOCOL_FLAG_TABLE (ROW_UPPER)};
@@ -113,7 +113,7 @@ static void s_see (const char *number, const char *name, int *found)
 
 START_TEST (codes_are_those_of_the_document)
 {
-    char *text = document_read ("internals/PROTOCOL.md");
+    char *text = document_read ("docs/internals/PROTOCOL.md");
     char *place = strstr (text, "## 6. Codes");
     char *end = strstr (text, "## 7. ");
     ck_assert_ptr_nonnull (place);
@@ -136,7 +136,7 @@ END_TEST
 
 START_TEST (hello_limits_are_in_the_document)
 {
-    char *text = document_read ("internals/PROTOCOL.md");
+    char *text = document_read ("docs/internals/PROTOCOL.md");
 #define CHECK_LIMIT(member) ck_assert_ptr_nonnull (strstr (text, "`" #member "`"));
     PROTOCOL_HELLO_LIMIT_TABLE (CHECK_LIMIT)
     free (text);

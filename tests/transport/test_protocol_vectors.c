@@ -1,4 +1,4 @@
-// Every test vector of docs/internals/PROTOCOL.md against the codec: what it says is what is read, and what
+// Every test vector of protocol_vectors.txt against the codec: what it says is what is read, and what
 // is written from what was read are the same bytes.
 
 #include <check.h>
@@ -153,9 +153,10 @@ static void s_check (const vector_t *vector)
     s_check_request (vector, !accepted);
 }
 
-START_TEST (every_vector_holds_in_both_directions)
+// Returns how many vectors the file has.
+static int s_check_file (const char *file)
 {
-    char *document = document_read ("internals/PROTOCOL.md");
+    char *document = document_read (file);
     char *text = document;
     vector_t vector;
     int count = 0;
@@ -164,14 +165,20 @@ START_TEST (every_vector_holds_in_both_directions)
         dt_buffer_deinit (&vector.frame);
         count++;
     }
-    ck_assert_int_ge (count, 60);
     free (document);
+    return count;
+}
+
+START_TEST (every_vector_holds_in_both_directions)
+{
+    ck_assert_int_ge (s_check_file ("tests/transport/protocol_vectors.txt"), 231);
+    ck_assert_int_ge (s_check_file ("docs/internals/PROTOCOL.md"), 2);
 }
 END_TEST
 
 START_TEST (every_operation_has_a_vector)
 {
-    char *document = document_read ("internals/PROTOCOL.md");
+    char *document = document_read ("tests/transport/protocol_vectors.txt");
     char *text = document;
     vector_t vector;
     bool seen[256] = {false};

@@ -48,11 +48,11 @@ bool vector_next (char **text, vector_t *vector)
         if (!document_line (text, &line)) {
             return false;
         }
-    } while (strcmp (line, "```vector") != 0);
+    } while (strncmp (line, "name: ", 6) != 0);
     memset (vector, 0, sizeof *vector);
-    while (document_line (text, &line) && strcmp (line, "```") != 0) {
+    do {
         s_take_line (vector, line);
-    }
+    } while (document_line (text, &line) && line[0] && strcmp (line, "```") != 0);
     ck_assert_msg (vector->name[0] && vector->kind[0], "a vector without name or kind");
     return true;
 }

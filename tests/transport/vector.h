@@ -1,4 +1,4 @@
-// vector - the test vectors of the protocol documents, read and printed.
+// vector - reads and prints the test vectors of the protocols.
 
 #ifndef VECTOR_H
 #define VECTOR_H
@@ -18,7 +18,8 @@ typedef struct {
     bool delimiter; // a slash stood before the bytes
 } vector_t;
 
-// Read the next vector of a document; false at its end. The caller frees vector->frame.
+// Read the next vector of a file or page; false at its end. A vector begins with its name, and ends
+// at an empty line or the end of a code block. The caller frees vector->frame.
 bool vector_next (char **text, vector_t *vector);
 
 // Print one object, or bytes, in diagnostic notation.

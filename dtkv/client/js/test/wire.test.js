@@ -11,11 +11,11 @@ import { Writer, encode, replies, toBytes, toText } from '../src/wire.js';
 
 /** @param {string} path in the repository */
 const read = (path) => readFileSync(new URL(`../../../../${path}`, import.meta.url), 'utf8');
-const page = read('docs/internals/PROTOCOL.md');
+const file = read('tests/transport/protocol_vectors.txt');
 
 /** @type {{ name: string, kind: string, bytes: Buffer, text: string }[]} */
 const vectors = [
-  ...page.matchAll(/```vector\nname: (.*)\nkind: (.*)\nhex: ([^]*?)\n(?:read|id): +(.*)/g),
+  ...file.matchAll(/^name: (.*)\nkind: (.*)\nhex: ([^]*?)\n(?:read|id): +(.*)/gm),
 ].map(([, name, kind, hex, text]) => ({
   name,
   kind,
@@ -103,6 +103,7 @@ test('a text is sent as its bytes', () => {
 });
 
 test("each code has its name on the protocol's page", () => {
+  const page = read('docs/internals/PROTOCOL.md');
   const table = page.slice(page.indexOf('## 6. Codes'), page.indexOf('## 7.'));
   const rows = [...table.matchAll(/\| (\d+) \| ([A-Z_]+) (?=\|)/g)].map(([, number, name]) => [
     name,
