@@ -435,7 +435,9 @@ class Words(unittest.TestCase):
             self.assertEqual(raised.exception.reason, reason)
 
     def test_replies_of_the_test_vectors_are_read(self) -> None:
-        with open(os.path.join(ROOT, "tests/transport/protocol_vectors.txt"), encoding="utf-8") as page:
+        with open(
+            os.path.join(ROOT, "tests/transport/protocol_vectors.txt"), encoding="utf-8"
+        ) as page:
             vectors = re.findall(r"kind: reply\nhex: ([0-9a-f \n]*)\nread: (.*)", page.read())
         self.assertGreater(len(vectors), 20)
         for frame, read in vectors:
