@@ -47,7 +47,7 @@ class Messages:
         )
         sys.path.insert(0, workspace.path)
         for name in FILES:
-            setattr(self, name, importlib.import_module(f"dtkv.etcd.proto.{name}_pb2"))
+            setattr(self, name, importlib.import_module(f"dtkv.service.etcd.proto.{name}_pb2"))
 
 
 class Stream:
