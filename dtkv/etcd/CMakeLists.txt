@@ -22,7 +22,6 @@ if (missing)
     return ()
 endif ()
 
-dt_need_plain (HTTP_PARSER http_parser http_parser.h)
 dt_need (OPENSSL openssl)
 dt_need (SODIUM libsodium)
 

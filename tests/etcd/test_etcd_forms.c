@@ -1,4 +1,4 @@
-// What surrounds messages: gRPC's prefixes, limits and texts, JSON, heads of HTTP, paths.
+// What surrounds messages: gRPC's prefixes, limits and texts, JSON, paths.
 
 #include <check.h>
 #include <string.h>
@@ -6,7 +6,6 @@
 #include "base/dt_random.h"
 #include "dtkv/etcd/rpc/etcd_arena.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
-#include "dtkv/etcd/rpc/etcd_http_head.h"
 #include "dtkv/etcd/rpc/etcd_json.h"
 #include "dtkv/etcd/rpc/etcd_router.h"
 #include "dtkv/etcd/rpc/etcd_shape.h"
@@ -309,60 +308,6 @@ START_TEST (an_arena_gives_what_is_asked_up_to_its_limit)
 }
 END_TEST
 
-// --- heads of HTTP -------------------------------------------------------------------------------
-
-START_TEST (heads_are_read)
-{
-    char text[] = "POST /v3/kv/range?x=1 HTTP/1.1\r\nHost: a\r\ncontent-length: 12\r\n"
-                  "Authorization:  abc \r\nExpect: 100-continue\r\n"
-                  "Connection: x, Close\r\n\r\n";
-    http_parser parser;
-    etcd_http_head_t head;
-    ck_assert_int_eq (etcd_http_head_read (&head, &parser, text, strlen (text)), 0);
-    ck_assert_uint_eq (head.path.bytes, strlen ("/v3/kv/range"));
-    ck_assert_uint_eq (head.length, 12);
-    ck_assert_uint_eq (head.token.bytes, 3);
-    ck_assert (head.closes && head.waits && !head.chunked && !head.old && !head.of_page);
-}
-END_TEST
-
-START_TEST (heads_that_servers_read_differently_are_refused)
-{
-    static const struct {
-        const char *text;
-        int status;
-    } rows[] = {
-        {"GET / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nContent-Length: +1\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nContent-Length : 1\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nA: b\r\n c\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nA: b\r\n\tc\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nA: b\nContent-Length: 1\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nA: b\r\n\rX\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nContent-Length:\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 1\r\n\r\n", 400},
-        {"CONNECT a:1 HTTP/1.1\r\nContent-Length: 1\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nnothing\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", 501},
-        {"GET / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400},
-        {"GET / HTTP/1.1\r\nExpect: more\r\n\r\n", 417},
-        {"GET / HTTP/3.0\r\n\r\n", 505},
-        {"GET /\r\n\r\n", 400},
-        {"GET / HXXP/1.1\r\n\r\n", 400},
-        {"\r\n\r\n", 400},
-    };
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        char text[100];
-        http_parser parser;
-        etcd_http_head_t head;
-        strcpy (text, rows[i].text);
-        ck_assert_int_eq (etcd_http_head_read (&head, &parser, text, strlen (text)),
-                          rows[i].status);
-    }
-}
-END_TEST
-
 // --- paths ---------------------------------------------------------------------------------------
 
 static const char *s_find_json (const etcd_router_t *router, const char *path)
@@ -402,8 +347,6 @@ int main (void)
     tcase_add_loop_test (tcase, messages_come_back_from_json, 0, 10);
     tcase_add_test (tcase, transactions_nest_so_deep_and_no_deeper);
     tcase_add_test (tcase, an_arena_gives_what_is_asked_up_to_its_limit);
-    tcase_add_test (tcase, heads_are_read);
-    tcase_add_test (tcase, heads_that_servers_read_differently_are_refused);
     tcase_add_test (tcase, paths_lead_to_methods);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

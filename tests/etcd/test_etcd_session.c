@@ -83,6 +83,89 @@ START_TEST (unusual_requests_are_answered_and_keep_the_connection)
 }
 END_TEST
 
+static void s_check_token (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCMessage *message)
+{
+    (void) gate;
+    ck_assert_str_eq (call->token, "abc");
+    etcd_call_deliver (call, message, NULL);
+}
+
+static bool s_is_stranger (etcd_gate_t *, const etcd_call_t *, dt_buffer_t *)
+{
+    return false;
+}
+
+START_TEST (heads_are_read)
+{
+    etcd_gate_t gate = {.on_message = s_check_token, .identify = s_is_stranger};
+    fake_service_t service;
+    fake_service_init (&service, etcd_http1_new);
+    service.service.gate = &gate;
+    char *got = s_ask (&service,
+                       "POST /v3/kv/range?x=1 HTTP/1.1\r\nHost: a\r\ncontent-length: 14\r\n"
+                       "Authorization:  abc \r\nExpect: 100-continue\r\n"
+                       "Connection: x, Close\r\n\r\n",
+                       10000);
+    ck_assert_str_eq (got, "HTTP/1.1 100 Continue\r\n\r\n");
+    free (got);
+    got = s_ask (&service, FOO, 10000);
+    ck_assert_str_eq (got, JSON_HEAD "Content-Length: 24\r\nConnection: close\r\n\r\n" FOO_ANSWER);
+    free (got);
+    fake_service_deinit (&service);
+}
+END_TEST
+
+START_TEST (heads_that_servers_read_differently_are_refused)
+{
+    static const struct {
+        const char *text;
+        int status;
+    } rows[] = {
+        {"GET / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nContent-Length: +1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nContent-Length : 1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nA: b\r\n c\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nA: b\r\n\tc\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nA: b\nContent-Length: 1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nA: b\r\n\rX\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nContent-Length:\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 1\r\n\r\n", 400},
+        {"CONNECT a:1 HTTP/1.1\r\nContent-Length: 1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nnothing\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", 501},
+        {"GET / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nExpect: more\r\n\r\n", 417},
+        {"GET / HTTP/3.0\r\n\r\n", 505},
+        {"GET /\r\n\r\n", 400},
+        {"GET / HXXP/1.1\r\n\r\n", 400},
+        {"GET / HTTP/1.2\r\n\r\n", 505},
+        {"GET / HTTP/1.1\r\nTransfer-Encoding: gzip\r\n\r\n", 501},
+        {"FETCH / HTTP/1.1\r\n\r\n", 400},
+        {"POST / HTTP/1.1\n\n", 400},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        fake_service_t service;
+        fake_service_init (&service, etcd_http1_new);
+        char *got = s_ask (&service, rows[i].text, 10000);
+        ck_assert_msg (strstr (got, "\r\nConnection: close\r\n"), "%s", rows[i].text);
+        ck_assert_msg (atoi (got + strlen ("HTTP/1.1 ")) == rows[i].status, "%s%s", rows[i].text,
+                       got);
+        free (got);
+        fake_service_deinit (&service);
+    }
+}
+END_TEST
+
+START_TEST (a_get_with_bare_line_feeds_is_the_last_request)
+{
+    s_expect ("GET /nothing HTTP/1.1\nHost: a\n\nGET /version HTTP/1.1\r\n\r\n",
+              "HTTP/1.1 404 Not Found\r\nContent-Type: text/plain; charset=utf-8\r\n"
+              "Content-Length: 10\r\nConnection: close\r\n\r\nNot Found\n",
+              10000);
+}
+END_TEST
+
 START_TEST (a_chunk_size_is_hexadecimal)
 {
     char text[1024];
@@ -562,6 +645,9 @@ int main (void)
     TCase *tcase = tcase_create ("HTTP/1.1");
     tcase_add_loop_test (tcase, requests_are_answered_in_order_however_they_arrive, 0, 5);
     tcase_add_loop_test (tcase, unusual_requests_are_answered_and_keep_the_connection, 0, 2);
+    tcase_add_test (tcase, heads_are_read);
+    tcase_add_test (tcase, heads_that_servers_read_differently_are_refused);
+    tcase_add_test (tcase, a_get_with_bare_line_feeds_is_the_last_request);
     tcase_add_test (tcase, a_chunk_size_is_hexadecimal);
     tcase_add_loop_test (tcase, malformed_chunks_are_refused, 0, 2);
     tcase_add_loop_test (tcase, a_head_may_have_32_kib, 0, 2);

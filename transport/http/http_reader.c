@@ -62,6 +62,7 @@ static int s_on_url (http_parser *parser, const char *url, size_t bytes)
     const char *host = *url == '/' ? NULL : memmem (url, (size_t) (query - url), "://", 3);
     const char *path = host ? s_find (host + 3, query, '/') : url;
     s_add (&self->line, path < query ? path : "/", path < query ? (size_t) (query - path) : 1);
+    s_add (&self->line, query + (query < end), (size_t) (end - query) - (query < end));
     for (const char *stop = query; end - stop > 1;) {
         const char *name = stop + 1;
         stop = s_find (name, end, '&');
@@ -104,6 +105,8 @@ static int s_on_value (http_parser *parser, const char *value, size_t bytes)
         }
         self->has_length = true;
         self->length = parser->content_length;
+    } else if (strcasecmp (name, "Transfer-Encoding") == 0) {
+        self->is_encoded |= bytes != 7 || strncasecmp (value, "chunked", bytes) != 0;
     } else if (strcasecmp (name, "Expect") == 0) {
         self->expects = bytes == 12 && strncasecmp (value, "100-continue", bytes) == 0;
     }
@@ -195,6 +198,7 @@ int http_reader_head (http_reader_t *self, const uint8_t *data, size_t bytes)
         return status;
     }
     self->is_old = self->parser.http_minor == 0;
+    self->is_later = self->parser.http_minor > 1;
     self->malformed = s_check_lines (feed + 1, end);
     if (!self->malformed &&
         (!s_parse (self, &s_head_settings, feed + 1, end) ||
@@ -237,7 +241,9 @@ size_t http_reader_body (http_reader_t *self, const uint8_t *data, size_t bytes,
     const char *end = text + (bytes < most ? bytes : most);
     bool is_good = true;
     if (self->left > 0) {
-        dt_buffer_append (body, text, (size_t) (end - text));
+        if (body) {
+            dt_buffer_append (body, text, (size_t) (end - text));
+        }
         self->left -= (size_t) (end - text);
     } else {
         const char *feed = s_find (text, end, '\n');

@@ -2,21 +2,22 @@
 //
 //     HEAD --head is complete--> BODY --all of it came--> DONE --answer is sent--> HEAD
 //
-// http-parser gets a head, and each line of a chunked body, only when it is complete. Incomplete
-// lines and pipelined requests wait in `in`.
+// Incomplete lines and pipelined requests wait in `in`.
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/etcd/rpc/etcd_grpc.h"
 #include "dtkv/etcd/rpc/etcd_session.h"
 #include "dtkv/etcd/rpc/etcd_web.h"
+#include "transport/http/http_reader.h"
 
 enum {
     IDLE_MS = 3 * 60 * 1000,
-    LINE_BYTES_MAX = 1024,               // of a chunk's first line, and of trailers
+    HEAD_BYTES_MAX = 32 * 1024,
     AHEAD_BYTES_MAX = 256 * 1024,        // of further requests while one is answered
     FRAME_BYTES = 20,                    // a chunk's first line and its end, at most
     UNREAD_BYTES_MAX = 64 * 1024 * 1024, // of a body that nobody wants: more, and it ends here
@@ -28,12 +29,10 @@ typedef struct {
     etcd_session_t session; // first
     etcd_call_t call;
     s_state_t state;
-    http_parser parser;
-    dt_buffer_t lines; // a copy of what the parser reads, since tabs in it are changed
+    http_reader_t reader;
+    dt_buffer_t lines; // a copy of what the reader gets, since tabs in it are changed
     dt_buffer_t in;    // what the client sent and nobody has read
     dt_buffer_t head;  // of the answer, and "100 Continue"
-    uint64_t left;     // bytes of the body or the chunk that are to come
-    bool in_chunk;     // the CRLF that ends a chunk's bytes is still to come
     bool old;          // HTTP/1.0
     bool busy;         // there is a call
     bool begun;        // its answer has a head
@@ -155,97 +154,105 @@ static void s_hear_end (s_http1_t *self)
     etcd_call_receive_end (&self->call);
 }
 
-static void s_begin (s_http1_t *self, const etcd_http_head_t *head)
+// What the gateway needs from the headers. The texts belong to the reader.
+typedef struct {
+    const char *token, *limit; // Authorization and Grpc-Timeout; NULL: none.
+    bool of_page;              // A page in a browser has sent the request.
+    bool has_connection;       // There is a Connection header.
+    bool expects_other;        // An Expect header asks for something other than "100-continue".
+} s_headers_t;
+
+static const char *s_after (const char *text)
 {
+    return text + strlen (text) + 1;
+}
+
+static s_headers_t s_find_headers (const dt_buffer_t *texts)
+{
+    s_headers_t found = {};
+    for (size_t at = 0; at < texts->bytes;) {
+        const char *name = (const char *) texts->data + at, *value = s_after (name);
+        at += (size_t) (s_after (value) - name);
+        if (strcasecmp (name, "Authorization") == 0) {
+            found.token = value;
+        } else if (strcasecmp (name, "Grpc-Timeout") == 0) {
+            found.limit = value;
+        } else if (strcasecmp (name, "Expect") == 0) {
+            found.expects_other |= *value && strcasecmp (value, "100-continue") != 0;
+        }
+        found.of_page |= strcasecmp (name, "Origin") == 0;
+        found.has_connection |= strcasecmp (name, "Connection") == 0;
+    }
+    return found;
+}
+
+static bool s_is_method (const char *verb)
+{
+    for (enum http_method method = HTTP_DELETE; method <= HTTP_SOURCE; method++) {
+        if (strcmp (verb, http_method_str (method)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static etcd_http_text_t s_text (const char *text)
+{
+    return (etcd_http_text_t){text, strlen (text)};
+}
+
+// Begin the call for the head that the reader has. Returns 0, or the status that refuses it.
+static int s_begin (s_http1_t *self, bool has_bare_feed)
+{
+    const http_reader_t *reader = &self->reader;
+    const s_headers_t headers = s_find_headers (&reader->headers);
+    const char *verb = (const char *) reader->line.data, *path = s_after (verb);
+    const bool only_reads =
+        reader->is_done && (strcmp (verb, "GET") == 0 || strcmp (verb, "HEAD") == 0);
+    if (reader->is_encoded || headers.expects_other || reader->is_later) {
+        return reader->is_encoded ? 501 : headers.expects_other ? 417 : 505;
+    }
+    // Probes written with echo and nc end their lines in LF alone. A proxy may split such lines in another
+    // way, so they are taken only from a request that changes nothing and is the last of its connection.
+    if (reader->malformed || !s_is_method (verb) || (has_bare_feed && !only_reads)) {
+        return 400;
+    }
     s_begin_call (self);
-    self->closes = head->closes;
-    self->old = head->old;
-    self->session.outlasts_input = head->only_reads;
-    self->parser.data = self;
-    self->left = head->length;
-    self->call.token = head->token.data ? strndup (head->token.data, head->token.bytes) : NULL;
-    etcd_web_begin (&self->call, head->verb, head->path, head->query, head->of_page);
+    // http-parser takes Proxy-Connection for Connection, which must not keep HTTP/1.0 open.
+    self->closes = reader->closes || has_bare_feed || (reader->is_old && !headers.has_connection);
+    self->old = reader->is_old;
+    self->session.outlasts_input = only_reads;
+    self->call.token = headers.token ? strdup (headers.token) : NULL;
+    etcd_web_begin (&self->call, s_text (verb), s_text (path), s_text (s_after (path)),
+                    headers.of_page);
     int64_t limit_ms =
-        head->limit.data ? etcd_grpc_timeout_ms (head->limit.data, head->limit.bytes) : -1;
+        headers.limit ? etcd_grpc_timeout_ms (headers.limit, strlen (headers.limit)) : -1;
     if (limit_ms >= 0 && !self->call.ended) {
         etcd_call_set_limit (&self->call, limit_ms);
     }
-    if (head->waits && !self->call.ended) {
+    if (reader->expects && !self->call.ended) {
         s_add (&self->head, "HTTP/1.1 100 Continue\r\n\r\n");
     }
     // A client that waits sends no body to an answer that it has.
     self->closes =
-        self->closes || (head->waits && self->call.ended) || self->left > UNREAD_BYTES_MAX;
+        self->closes || (reader->expects && self->call.ended) || reader->left > UNREAD_BYTES_MAX;
     self->state = STATE_BODY;
-    if (!head->chunked && self->left == 0 && !s_is_given_up (self)) {
+    if (reader->is_done && !s_is_given_up (self)) {
         s_hear_end (self);
     }
-}
-
-static int s_on_chunk (http_parser *parser)
-{
-    s_http1_t *self = parser->data;
-    self->left = parser->content_length;
-    self->in_chunk = self->left > 0;
     return 0;
 }
 
-static int s_on_body (http_parser *parser, const char *data, size_t bytes)
-{
-    s_http1_t *self = parser->data;
-    etcd_call_receive (&self->call, (const uint8_t *) data, bytes);
-    return 0;
-}
-
-static int s_on_end (http_parser *parser)
-{
-    s_hear_end (parser->data);
-    return 0;
-}
-
-static const http_parser_settings s_body_settings = {
-    .on_chunk_header = s_on_chunk, .on_body = s_on_body, .on_message_complete = s_on_end};
-
-static char *s_copy_lines (s_http1_t *self, const uint8_t *data, size_t bytes)
+// HTTP allows a tab after a length or a chunk size, where http-parser takes only a space.
+static const uint8_t *s_without_tabs (s_http1_t *self, const uint8_t *data, size_t bytes)
 {
     dt_buffer_clear (&self->lines);
     dt_buffer_append (&self->lines, data, bytes);
-    dt_buffer_append (&self->lines, "", 1);
-    return (char *) self->lines.data;
-}
-
-// The length of a head, whose lines may end in CRLF or in LF; 0: it is not complete.
-static size_t s_head_bytes (const uint8_t *data, size_t bytes, bool *has_bare_feed)
-{
-    const uint8_t *line = data;
-    for (const uint8_t *feed; (feed = memchr (line, '\n', bytes - (size_t) (line - data)));) {
-        const bool has_return = feed > line && feed[-1] == '\r';
-        *has_bare_feed = *has_bare_feed || !has_return;
-        if (feed - has_return == line) {
-            return (size_t) (feed - data) + 1;
-        }
-        line = feed + 1;
+    uint8_t *copy = self->lines.data;
+    for (uint8_t *tab = copy; (tab = memchr (tab, '\t', bytes - (size_t) (tab - copy)));) {
+        *tab = ' ';
     }
-    return 0;
-}
-
-// Probes written with echo and nc end their lines in LF alone. A proxy may split such lines in another
-// way, so they are taken only from a request that changes nothing and is the last of its connection.
-static int s_read_loose_head (s_http1_t *self, etcd_http_head_t *head, const uint8_t *data,
-                              size_t bytes)
-{
-    dt_buffer_t *lines = &self->lines;
-    dt_buffer_clear (lines);
-    for (size_t i = 0; i < bytes; i++) {
-        if (data[i] == '\n' && (i == 0 || data[i - 1] != '\r')) {
-            dt_buffer_append (lines, "\r", 1);
-        }
-        dt_buffer_append (lines, data + i, 1);
-    }
-    dt_buffer_append (lines, "", 1);
-    int status = etcd_http_head_read (head, &self->parser, (char *) lines->data, lines->bytes - 1);
-    head->closes = true;
-    return status != 0 || head->only_reads ? status : 400;
+    return copy;
 }
 
 // Each of these reads from the beginning of `data` and returns how many bytes that were; 0: it needs more.
@@ -259,62 +266,46 @@ static size_t s_read_head (s_http1_t *self, const uint8_t *data, size_t bytes)
     if (blank > 0) {
         return blank;
     }
-    bool has_bare_feed = false;
-    size_t length = s_head_bytes (data, bytes, &has_bare_feed);
-    if (length == 0 && bytes < ETCD_HTTP_HEAD_BYTES_MAX) {
+    const size_t length = http_reader_head_bytes (data, bytes, 0);
+    if (length == 0 && bytes < HEAD_BYTES_MAX) {
         return 0;
     }
-    etcd_http_head_t head;
-    int status = length == 0 || length > ETCD_HTTP_HEAD_BYTES_MAX ? 431
-                 : has_bare_feed ? s_read_loose_head (self, &head, data, length)
-                                 : etcd_http_head_read (&head, &self->parser,
-                                                        s_copy_lines (self, data, length), length);
+    bool has_bare_feed = false;
+    for (size_t i = 1; i < length; i++) {
+        has_bare_feed |= data[i] == '\n' && data[i - 1] != '\r';
+    }
+    int status =
+        length == 0 || length > HEAD_BYTES_MAX
+            ? 431
+            : http_reader_head (&self->reader, s_without_tabs (self, data, length), length);
+    status = status ? status : s_begin (self, has_bare_feed);
     if (status != 0) {
         s_fail (self, status);
         return bytes;
     }
-    s_begin (self, &head);
     return length;
 }
 
+// Bytes of the body, or one line of a chunked body: a chunk's size, a chunk's end, or a trailer.
 static size_t s_read_body (s_http1_t *self, const uint8_t *data, size_t bytes)
 {
-    size_t part = bytes < self->left ? bytes : (size_t) self->left;
-    self->left -= part;
-    if (http_parser_execute (&self->parser, &s_body_settings, (const char *) data, part) != part) {
-        s_fail (self, 400);
+    size_t used;
+    if (self->reader.left > 0) {
+        used = http_reader_body (&self->reader, data, bytes, NULL);
+        etcd_call_receive (&self->call, data, used);
+    } else {
+        const uint8_t *feed = memchr (data, '\n', bytes);
+        const size_t length = feed ? (size_t) (feed - data) + 1 : bytes;
+        used = http_reader_body (&self->reader, s_without_tabs (self, data, length), length, NULL);
     }
-    return part;
-}
-
-// The library skips the two bytes after a chunk unseen. In a chunk size it reads bytes above 127 as
-// the digit 0, and ignores whatever follows a space.
-static bool s_is_plausible (const s_http1_t *self, const char *line)
-{
-    if (self->in_chunk || (self->parser.flags & F_TRAILING)) {
-        return !self->in_chunk || *line == '\r';
-    }
-    line += strspn (line, "0123456789abcdefABCDEF");
-    line += strspn (line, " \t");
-    return *line == ';' || *line == '\r';
-}
-
-// A line of a chunked body: a chunk's size, a chunk's end, or a trailer.
-static size_t s_read_line (s_http1_t *self, const uint8_t *data, size_t bytes)
-{
-    const uint8_t *end = memchr (data, '\n', bytes);
-    if (!end && bytes < LINE_BYTES_MAX) {
-        return 0;
-    }
-    size_t length = end ? (size_t) (end - data) + 1 : 0;
-    char *line = s_copy_lines (self, data, length);
-    bool plausible = end && s_is_plausible (self, line);
-    self->in_chunk = false;
-    if (!plausible || !etcd_http_parse_lines (&self->parser, &s_body_settings, line, length)) {
+    if (self->reader.malformed) {
         s_fail (self, 400);
         return bytes;
     }
-    return length;
+    if (self->reader.is_done) {
+        s_hear_end (self);
+    }
+    return used;
 }
 
 static size_t s_read (s_http1_t *self, const uint8_t *data, size_t bytes)
@@ -322,10 +313,7 @@ static size_t s_read (s_http1_t *self, const uint8_t *data, size_t bytes)
     if (self->state != STATE_BODY) {
         return self->state == STATE_HEAD ? s_read_head (self, data, bytes) : 0;
     }
-    if (s_is_given_up (self)) {
-        return 0;
-    }
-    return self->left > 0 ? s_read_body (self, data, bytes) : s_read_line (self, data, bytes);
+    return s_is_given_up (self) ? 0 : s_read_body (self, data, bytes);
 }
 
 // Read on, as far as it goes.
@@ -363,6 +351,7 @@ static bool s_take (etcd_session_t *session, const uint8_t *data, size_t bytes)
 static void s_next (s_http1_t *self)
 {
     etcd_call_deinit (&self->call);
+    http_reader_deinit (&self->reader);
     self->busy = false;
     self->session.outlasts_input = false;
     self->state = STATE_HEAD;
@@ -414,6 +403,7 @@ static void s_destroy (etcd_session_t *session)
     }
     etcd_link_deinit (&session->link);
     etcd_call_free (&self->call);
+    http_reader_deinit (&self->reader);
     dt_buffer_deinit (&self->in);
     dt_buffer_deinit (&self->lines);
     dt_buffer_deinit (&self->head);

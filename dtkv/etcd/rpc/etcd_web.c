@@ -1,5 +1,6 @@
 #include "dtkv/etcd/rpc/etcd_web.h"
 
+#include <http_parser.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,11 @@
 #define ETCD_WEB_H
 
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
-#include "dtkv/etcd/rpc/etcd_http_head.h"
+
+typedef struct {
+    const char *data; // borrowed; not terminated
+    size_t bytes;
+} etcd_http_text_t;
 
 // The call is for this path. `of_page`: a page in a browser asks.
 void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path,
