@@ -77,4 +77,4 @@ dt_need (JANSSON jansson)
 dt_library (dt_dtutl
     SOURCES dtutl/dtutl.c dtutl/dtutl_index.c dtutl/dtutl_log.c dtutl/dtutl_output.c dtutl/dtutl_state.c dtutl/dtutl_vfs.c
             dtutl/dtutl_messages.c
-    LINK dt_storage_posix dt_base_posix PkgConfig::JANSSON)
+    LINK dt_storage_posix dt_base64 dt_base_posix PkgConfig::JANSSON)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_base64.h"
 #include "base/dt_buffer.h"
 #include "base/dt_error.h"
 #include "storage/dtutl/dtutl.h"
@@ -120,21 +121,6 @@ void dtutl_add_text (json_t *object, const char *name, const char *value)
     json_object_set_new (object, name, text ? text : json_string ("(not UTF-8)"));
 }
 
-static void s_base64 (dt_buffer_t *out, const uint8_t *data, size_t bytes)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    for (size_t i = 0; i < bytes; i += 3) {
-        size_t left = bytes - i;
-        uint32_t word = (uint32_t) data[i] << 16;
-        word |= left > 1 ? (uint32_t) data[i + 1] << 8 : 0;
-        word |= left > 2 ? data[i + 2] : 0;
-        char four[4] = {digits[word >> 18], digits[word >> 12 & 63],
-                        left > 1 ? digits[word >> 6 & 63] : '=',
-                        left > 2 ? digits[word & 63] : '='};
-        dt_buffer_append (out, four, sizeof four);
-    }
-}
-
 void dtutl_add_bytes (const dtutl_t *self, json_t *object, const char *name, const uint8_t *data,
                       size_t bytes)
 {
@@ -150,7 +136,7 @@ void dtutl_add_bytes (const dtutl_t *self, json_t *object, const char *name, con
     dt_buffer_printf (&text, "%s_base64", name);
     dt_buffer_append (&text, "", 1);
     size_t start = text.bytes;
-    s_base64 (&text, data, bytes);
+    dt_base64_write (&text, data, bytes);
     json_object_set_new (object, (const char *) text.data,
                          json_stringn ((const char *) text.data + start, text.bytes - start));
     dt_buffer_deinit (&text);

@@ -147,7 +147,7 @@ static int s_unhex (dt_buffer_t *out, const char *text, size_t bytes)
 START_TEST (base64_and_hex_read_back)
 {
     static const char *const wrong[] = {
-        "A", "AA=A", "====", "AB==", "AAB=", "A===", "AA\n=", "AA==AA==", "AA-_"};
+        "A", "AA=A", "====", "AB==", "AAB=", "A===", "AA\n=", "AA==AA==", "AA-_", "AAA\xe9", "AA", "AA="};
     uint8_t data[300];
     for (size_t i = 0; i < sizeof data; i++) {
         data[i] = (uint8_t) (i * 7);

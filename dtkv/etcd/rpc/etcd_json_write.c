@@ -1,8 +1,8 @@
 #include <inttypes.h>
+#include <openssl/evp.h>
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_base64.h"
 #include "base/dt_escape.h"
 #include "base/dt_text.h"
 #include "dtkv/etcd/rpc/etcd_json.h"
@@ -61,7 +61,9 @@ static void s_write_value (dt_buffer_t *out, const ProtobufCFieldDescriptor *fie
     case PROTOBUF_C_TYPE_BYTES: {
         const ProtobufCBinaryData *bytes = value;
         dt_buffer_append (out, "\"", 1);
-        dt_base64_write (out, bytes->data, bytes->len);
+        // OpenSSL encodes several times as fast as libsodium, and every key and value passes here.
+        uint8_t *digits = dt_buffer_reserve (out, (bytes->len + 2) / 3 * 4 + 1);
+        out->bytes += (size_t) EVP_EncodeBlock (digits, bytes->data, (int) bytes->len);
         dt_buffer_append (out, "\"", 1);
         break;
     }
