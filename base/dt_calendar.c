@@ -1,5 +1,6 @@
 #include "base/dt_calendar.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define LAST_MS UINT64_C (253402300799999)
@@ -44,35 +45,22 @@ void dt_calendar_write (uint64_t time_ms, char text[DT_CALENDAR_BYTES])
     s_put (text + 20, time_ms % 1000, 3);
 }
 
-static uint64_t s_get (const char *from, int digits)
-{
-    uint64_t number = 0;
-    for (int i = 0; i < digits; i++) {
-        number = number * 10 + (uint64_t) (from[i] - '0');
-    }
-    return number;
-}
-
 bool dt_calendar_read (const char text[DT_CALENDAR_BYTES], uint64_t *time_ms)
 {
-    static const char form[] = "0000-00-00T00:00:00.000Z";
-    for (int i = 0; i < DT_CALENDAR_BYTES; i++) {
-        if (form[i] == '0' ? text[i] < '0' || text[i] > '9' : text[i] != form[i]) {
-            return false;
-        }
-    }
-    uint64_t year = s_get (text, 4);
-    uint64_t month = s_get (text + 5, 2);
-    uint64_t day = s_get (text + 8, 2);
-    if (year < 1970 || month < 1 || month > 12 || day < 1) {
+    char copy[DT_CALENDAR_BYTES + 1] = "";
+    (void) snprintf (copy, sizeof copy, "%.*s", DT_CALENDAR_BYTES, text);
+    int year, month, day, hour, minute, second, ms;
+    if (sscanf (copy, "%4d-%2d-%2dT%2d:%2d:%2d.%3d", &year, &month, &day, &hour, &minute, &second,
+                &ms) != 7) {
         return false;
     }
-    uint64_t days = (uint64_t) dt_calendar_first_day ((int64_t) year, (int64_t) month) + day - 1;
-    uint64_t found = days * DAY_MS + s_get (text + 11, 2) * 3600000 + s_get (text + 14, 2) * 60000 +
-                     s_get (text + 17, 2) * 1000 + s_get (text + 20, 3);
+    // timegm would add the leap seconds of a zone such as right/UTC.
+    const int64_t days = dt_calendar_first_day (year, month) + day - 1;
+    const uint64_t found =
+        (uint64_t) (days * DAY_MS + ((hour * 60 + minute) * 60 + second) * 1000 + ms);
     char same[DT_CALENDAR_BYTES];
-    dt_calendar_write (found, same); // there is no 31st of February
-    if (memcmp (same, text, sizeof same) != 0) {
+    dt_calendar_write (found, same); // sscanf takes other spellings, and the 31st of February.
+    if (memcmp (same, copy, sizeof same) != 0) {
         return false;
     }
     *time_ms = found;
