@@ -113,7 +113,7 @@ static int s_begin (dt_text_t *self, dt_buffer_t *out)
     memcpy (first, self->begun, bytes);
     self->begun_bytes = 0;
     self->encoding = DT_TEXT_PLAIN;
-    if (memcmp (first, "\xff\xfe\0\0", 4) == 0 || memcmp (first, "\0\0\xfe\xff", 4) == 0) {
+    if (!first[0] || !first[1] || memcmp (first, "\xff\xfe\0\0", 4) == 0) {
         return DT_ERR_INVALID;
     }
     if (memcmp (first, "\xef\xbb\xbf", 3) == 0) {
@@ -121,10 +121,6 @@ static int s_begin (dt_text_t *self, dt_buffer_t *out)
     } else if (memcmp (first, "\xff\xfe", 2) == 0 || memcmp (first, "\xfe\xff", 2) == 0) {
         mark = 2;
         self->encoding = first[0] == 0xff ? DT_TEXT_UTF16_LE : DT_TEXT_UTF16_BE;
-    } else if (first[0] && !first[1] && first[2] && !first[3]) {
-        self->encoding = DT_TEXT_UTF16_LE;
-    } else if (!first[0] && first[1] && !first[2] && first[3]) {
-        self->encoding = DT_TEXT_UTF16_BE;
     }
     return s_take (self, first + mark, bytes - mark, out);
 }

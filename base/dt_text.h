@@ -1,7 +1,7 @@
 // dt_text - UTF-8 checks, and the text in a file, whatever an editor saved it as. Pure.
 //
 // UTF-8 stays as it is, without its byte order mark; bytes that are none pass through. UTF-16 is
-// known by its byte order mark, or by the zeros between its first letters, and becomes UTF-8.
+// known by its byte order mark, and becomes UTF-8.
 
 #ifndef DT_TEXT_H
 #define DT_TEXT_H
@@ -38,7 +38,8 @@ typedef struct {
     uint32_t high; // first half of a character outside the basic plane; 0: none
 } dt_text_t;
 
-// Append the text of the next bytes of a file. DT_ERR_INVALID: it is UTF-32, or damaged UTF-16.
+// Append the text of the next bytes of a file. DT_ERR_INVALID: it is UTF-32 or damaged UTF-16, or
+// one of its first two bytes is zero, as in UTF-16 without a byte order mark.
 int dt_text_decode (dt_text_t *self, const void *data, size_t bytes, dt_buffer_t *out);
 
 // The file ends here: append what still waited. DT_ERR_INVALID: it ends inside a character.

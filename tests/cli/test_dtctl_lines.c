@@ -92,7 +92,7 @@ START_TEST (byte_order_marks_and_utf_16_do_no_harm)
     s_expect ("\xef\xbb\xbf", "");
     s_expect_bytes ("\xff\xfer\0m\0 \0\xe4\0\n\0", 12, "rm \xc3\xa4=|");
     s_expect_bytes ("\xfe\xff\0r\0m\0 \0\xe4\0\n", 12, "rm \xc3\xa4=|");
-    s_expect_bytes ("r\0m\0 \0=\xd8\0\xde", 10, "rm \xf0\x9f\x98\x80=|");
+    s_expect_bytes ("\xff\xfer\0m\0 \0=\xd8\0\xde", 12, "rm \xf0\x9f\x98\x80=|");
 }
 END_TEST
 
@@ -100,6 +100,8 @@ START_TEST (a_damaged_or_unknown_encoding_is_refused)
 {
     s_expect_bytes ("\xff\xfer\0m\0 \0=\xd8\n\0", 12, "line 0: INVALID|");
     s_expect_bytes ("\xff\xfer\0m\0 \0b", 9, "line 0: INVALID|");
+    s_expect_bytes ("r\0m\0 \0b\0", 8, "line 0: INVALID|");
+    s_expect_bytes ("\0r\0m\0 \0b", 8, "line 0: INVALID|");
     s_expect_bytes ("\xff\xfe\0\0r\0\0\0", 8, "line 0: INVALID|");
 }
 END_TEST

@@ -307,8 +307,8 @@ def test_a_printed_configuration_is_one_that_can_be_read(workspace):
     check(b"max-clients       = \"77\"" in printed, printed)
     path = workspace.file("printed.zpl", printed)
     again = lib.run([dtd, "--print-config", "--config", path]).out
-    for code in ("utf-8-sig", "utf-16", "utf-16-be"):
-        path = workspace.file("printed.zpl", printed.decode().encode(code))
+    for code in ("utf-8", "utf-16-le", "utf-16-be"):
+        path = workspace.file("printed.zpl", ("\ufeff" + printed.decode()).encode(code))
         check_equal(lib.run([dtd, "--print-config", "--config", path]).out, again, code)
     plain = [[line.rsplit(b"#", 1)[0].rstrip() for line in text.splitlines()] for text in (printed, again)]
     check_equal(plain[1], plain[0], "settings read back")

@@ -88,6 +88,15 @@ STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
     ),
     # A group that still has sessions is removed only with --yes.
     "groups": (("tests/clients/cases/subtrees.json", '"rm", "6"]', '"rm", "6", "--yes"]'),),
+    # A file in UTF-16 needs a byte order mark.
+    "encodings": (
+        ("tests/clients/cases/key_files.json", '"utf-16-le"}', '"utf-16"}'),
+        (
+            "tests/clients/cases/key_files.json",
+            '"utf-16-be"}',
+            r'"utf-16-be", "replace": {"metadata": "\ufeffmetadata"}}',
+        ),
+    ),
     # The path of a DELETE does not end with a slash.
     "removals": (
         ("tests/console/team.js", "etc/vault/?recursive", "etc/vault?recursive"),

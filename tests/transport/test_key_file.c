@@ -182,6 +182,8 @@ START_TEST (it_does_not_matter_how_an_editor_saves_a_file)
     char *wide = s_as_utf16 (text, &bytes);
     ck_assert_msg (key_file_parse (&s_file, wide, bytes, &s_why) == 0, "%s", s_why.text);
     s_check_same (&file);
+    ck_assert_int_eq (key_file_parse (&s_file, wide + 2, bytes - 2, &s_why), DT_ERR_INVALID);
+    ck_assert_ptr_nonnull (strstr (s_why.text, "byte order mark"));
     free (wide);
     free (windows);
     free (text);

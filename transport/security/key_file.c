@@ -257,7 +257,8 @@ int key_file_parse (key_file_t *self, const void *data, size_t bytes, key_file_c
     int rc = dt_text_decode (&decoder, data, bytes, &text);
     rc = rc ? rc : dt_text_end (&decoder, &text);
     if (rc != 0) {
-        rc = key_file_complain (why, "unknown text encoding; save it as UTF-8");
+        rc = key_file_complain (why, "unknown text encoding; save it as UTF-8, "
+                                     "or as UTF-16 with a byte order mark");
     } else {
         reading_t reading = {.file = self, .why = why};
         rc = s_read_lines (&reading, (char *) text.data, text.bytes);

@@ -507,7 +507,7 @@ const dtctl_command_t dtctl_command_batch = {
     "Each line is `put KEY VALUE`, `rm KEY` or `get KEY`. A # starts a comment. Quote words that\n"
     "contain spaces: '...' is taken literally, and \"...\" allows the escapes \\\\ \\\" \\n \\r \\t \\0 \\xNN.\n"
     "The file may also be a table saved by a spreadsheet, with the columns put, KEY and VALUE.\n"
-    "The file's encoding must be UTF-8 or UTF-16.\n"
+    "The file's encoding must be UTF-8, or UTF-16 with a byte order mark.\n"
     "\n"
     "Each line succeeds or fails separately. The exit code is that of the first failure.\n"
     "\n"

@@ -15,7 +15,9 @@
 #include "base/dt_text.h"
 
 // What is wrong with a text whose encoding is.
-#define DTCTL_LINES_ENCODING "the text is damaged or its encoding is unknown; save it as UTF-8"
+#define DTCTL_LINES_ENCODING                                                                       \
+    "the text is damaged or its encoding is unknown; save it as UTF-8, "                           \
+    "or as UTF-16 with a byte order mark"
 
 typedef struct {
     size_t line_bytes_max; // of one line; so much is kept of the text, and what was added last

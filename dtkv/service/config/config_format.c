@@ -198,7 +198,8 @@ int config_decode (const char *file, const void *data, size_t bytes, dt_buffer_t
     if (dt_text_decode (&decoder, bytes ? data : "", bytes, out) != 0 ||
         dt_text_end (&decoder, out) != 0) {
         return CONFIG_FAIL (error, file, s_line_at (out, out->bytes), NULL,
-                            "unknown or damaged text encoding; save the file as UTF-8");
+                            "unknown or damaged text encoding; save the file as UTF-8, "
+                            "or as UTF-16 with a byte order mark");
     }
     *dt_buffer_reserve (out, 1) = 0;
     size_t zero = strlen ((const char *) out->data);

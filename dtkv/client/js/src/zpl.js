@@ -14,14 +14,16 @@ const BARE_KEYS = /^(?!["'])[^, \t]{40}(, *[^, \t]{40})*$/; // "#" is a digit of
 /** @param {string} text */
 const trim = (text) => text.replace(/^[ \t\u00a0]+|[ \t\u00a0]+$/g, '');
 
-/** The text of a file in UTF-8 or UTF-16. @param {Buffer} bytes */
+/** The text of a file in UTF-8, or in UTF-16 with a byte order mark. @param {Buffer} bytes */
 export function decodeText(bytes) {
   const start = bytes.toString('hex', 0, 4);
-  const zeros = Array.from(bytes.subarray(0, 4), (byte) => (byte ? 'x' : '0')).join('');
-  const little = start.startsWith('fffe') || zeros === 'x0x0';
-  const big = start.startsWith('feff') || zeros === '0x0x';
-  const unknown = () => new TypeError('unknown text encoding; save the file as UTF-8');
-  if (start === 'fffe0000' || start === '0000feff') throw unknown();
+  const little = start.startsWith('fffe');
+  const big = start.startsWith('feff');
+  const unknown = () =>
+    new TypeError(
+      'unknown text encoding; save the file as UTF-8, or as UTF-16 with a byte order mark',
+    );
+  if (start === 'fffe0000' || bytes.subarray(0, 2).includes(0)) throw unknown();
   if (!little && !big) return bytes.toString();
   if (bytes.length % 2) throw unknown();
   const text = (big ? Buffer.from(bytes).swap16() : bytes).toString('utf16le');

@@ -27,19 +27,18 @@ class Key(NamedTuple):
 
 
 def _decode(data: bytes) -> str:
-    """UTF-8, or UTF-16, which is recognised by its byte order mark or by the zeros between its first letters."""
-    zeros = [byte == 0 for byte in data[:4]]
+    """UTF-8, or UTF-16, which is recognised by its byte order mark."""
     try:
         if data[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
             text = data.decode("utf-16")
-        elif zeros in ([False, True, False, True], [True, False, True, False]):
-            text = data.decode("utf-16-be" if zeros[0] else "utf-16-le")
         else:
             text = data.decode("utf-8-sig", "replace")  # a comment may be in any encoding
     except UnicodeError:
         text = "\0"
     if "\0" in text:
-        raise ValueError("unknown text encoding; save the file as UTF-8")
+        raise ValueError(
+            "unknown text encoding; save the file as UTF-8, or as UTF-16 with a byte order mark"
+        )
     return text
 
 
