@@ -34,7 +34,7 @@ add_library (dt_client_objects OBJECT
     coordination/client_watch_io.c
     coordination/client_watch_cursor.c coordination/client_watch_events.c coordination/client_watch_merge.c
     coordination/client_watch_gather.c coordination/client_watch_piece.c coordination/client_watch_state.c
-    mirror/client_mirror.c mirror/client_tree.c mirror/client_value.c mirror/client_view.c
+    mirror/client_children.c mirror/client_mirror.c mirror/client_tree.c mirror/client_value.c mirror/client_view.c
     open/dt_client.c)
 target_compile_options (dt_client_objects PRIVATE -fvisibility=hidden)
 target_link_libraries (dt_client_objects PRIVATE PkgConfig::SODIUM PkgConfig::ZMQ)

@@ -72,11 +72,11 @@ static void s_replace_key (config_value_t *value, const dt_value_t *source)
 // Whether both are directories with the same segments and the same `%types`.
 static bool s_has_same_shape (const client_entry_t *old, const client_entry_t *fresh)
 {
-    bool same =
-        client_entry_is_directory (old) && old->type == fresh->type && old->count == fresh->count;
-    for (size_t i = 0; same && i < fresh->count; i++) {
-        const dt_value_t *before = &old->children[i];
-        const dt_value_t *now = &fresh->children[i];
+    bool same = client_entry_is_directory (old) && old->type == fresh->type &&
+                old->children.count == fresh->children.count;
+    for (size_t i = 0; same && i < fresh->children.count; i++) {
+        const dt_value_t *before = client_children_at (&old->children, i);
+        const dt_value_t *now = client_children_at (&fresh->children, i);
         same = before->entry == now->entry ||
                (now->type != DT_VALUE_ABSENT &&
                 client_tree_compare (before->entry->segment, now->entry->segment) == 0);
@@ -91,8 +91,8 @@ static int s_update (s_walk_t *self, config_value_t *directory, const client_ent
     int rc = 0;
     s_descend (self, fresh->segment);
     for (size_t i = 0; rc == 0 && i < fresh->item_count; i++) {
-        const client_entry_t *before = old->items[i]->entry;
-        const dt_value_t *item = fresh->items[i];
+        const client_entry_t *before = client_entry_item (old, i)->entry;
+        const dt_value_t *item = client_entry_item (fresh, i);
         const client_entry_t *now = item->entry;
         if (before == now) {
             continue;

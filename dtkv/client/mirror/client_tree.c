@@ -55,10 +55,7 @@ void client_entry_release (client_entry_t *self)
     if (!self || atomic_fetch_sub (&self->references, 1) > 1) {
         return;
     }
-    for (size_t i = 0; i < self->count; i++) {
-        client_entry_release (self->children[i].entry);
-    }
-    free (self->children);
+    client_children_deinit (&self->children);
     free (self->items);
     free (self);
 }
@@ -76,19 +73,19 @@ static uint64_t s_weight (const client_entry_t *self)
     }
     uint64_t bytes =
         sizeof *self + 2 * (sizeof (dt_value_t) + self->segment.bytes) + self->value.bytes;
-    for (size_t i = 0; i < self->count; i++) {
-        bytes += s_weight (self->children[i].entry);
+    for (size_t i = 0; i < self->children.count; i++) {
+        bytes += s_weight (client_children_at (&self->children, i)->entry);
     }
     return bytes;
 }
 
-// Find where a child is, or where it belongs.
-static bool s_search (const client_entry_t *self, dt_bytes_t segment, size_t *position)
+bool client_entry_search (const client_entry_t *self, dt_bytes_t segment, size_t *position)
 {
     size_t low = 0;
-    for (size_t high = self->count; low < high;) {
+    for (size_t high = self->children.count; low < high;) {
         *position = low + (high - low) / 2;
-        int order = client_tree_compare (self->children[*position].entry->segment, segment);
+        int order = client_tree_compare (
+            client_children_at (&self->children, *position)->entry->segment, segment);
         if (order == 0) {
             return true;
         }
@@ -102,7 +99,9 @@ static bool s_search (const client_entry_t *self, dt_bytes_t segment, size_t *po
 dt_value_t *client_entry_child (const client_entry_t *self, dt_bytes_t segment)
 {
     size_t position;
-    return s_search (self, segment, &position) ? &self->children[position] : NULL;
+    return client_entry_search (self, segment, &position)
+               ? client_children_at (&self->children, position)
+               : NULL;
 }
 
 static void s_replace (client_tree_t *self, client_entry_t **slot, client_entry_t *entry)
@@ -123,36 +122,18 @@ static client_entry_t *s_own (client_tree_t *self, client_entry_t **slot, dt_byt
     }
     client_entry_t *copy = s_new (segment, DT_VALUE_MAP, dt_text (""));
     copy->is_temporary = old && old->is_temporary;
-    if (!old || old->count == 0) {
+    if (!old || old->children.count == 0) {
         s_replace (self, slot, copy);
         return copy;
     }
-    copy->children = dt_memdup (old->children, old->count * sizeof *old->children);
-    copy->count = copy->capacity = old->count;
-    for (size_t i = 0; i < copy->count; i++) {
-        atomic_fetch_add (&copy->children[i].entry->references, 1);
+    client_children_share (&copy->children, &old->children);
+    // Its `%types` may change or go, so all that they have said must be found out again.
+    for (size_t i = 0; old->items && i < copy->children.run_count; i++) {
+        (void) client_children_own (&copy->children, copy->children.runs[i].start);
     }
     client_entry_release (old);
     *slot = copy;
     return copy;
-}
-
-// The position of a child. A new one has no entry yet.
-static size_t s_insert (client_entry_t *self, dt_bytes_t segment)
-{
-    size_t position;
-    dt_assert (!self->sealed);
-    if (s_search (self, segment, &position)) {
-        return position;
-    }
-    if (self->count == self->capacity) {
-        self->capacity += self->capacity / 2 + 2;
-        self->children = dt_realloc (self->children, self->capacity * sizeof *self->children);
-    }
-    dt_value_t *child = &self->children[position];
-    memmove (child + 1, child, (self->count++ - position) * sizeof *child);
-    *child = (dt_value_t){0};
-    return position;
 }
 
 static dt_value_type_t s_type_of (const dt_node_t *node)
@@ -189,15 +170,16 @@ static void s_change (client_tree_t *self, dt_bytes_t path, const dt_node_t *nod
     while (path.bytes) {
         parent = s_own (self, slot, segment);
         segment = client_tree_shift (&path);
-        position = s_insert (parent, segment);
-        slot = &parent->children[position].entry;
+        slot = &(client_entry_search (parent, segment, &position)
+                     ? client_children_own (&parent->children, position)
+                     : client_children_insert (&parent->children, position))
+                    ->entry;
     }
     s_replace (self, slot, node ? s_new (segment, s_type_of (node), node->value) : NULL);
     if (node) {
         (*slot)->is_temporary = s_is_temporary (node);
     } else if (parent) {
-        dt_value_t *child = &parent->children[position];
-        memmove (child, child + 1, (--parent->count - position) * sizeof *child);
+        client_children_remove (&parent->children, position);
     }
     self->changed = true;
 }

@@ -7,21 +7,11 @@
 #ifndef CLIENT_TREE_H
 #define CLIENT_TREE_H
 
-#include <stdatomic.h>
-
 #include "base/dt_buffer.h"
-#include "dtkv/client/dt_client_mirror.h"
+#include "dtkv/client/mirror/client_children.h"
 
 // The largest `depth-max` of a node. It bounds every recursion over a tree.
 enum { CLIENT_TREE_DEPTH_MAX = 1024 };
-
-typedef struct client_entry client_entry_t;
-
-// The type is kept in the directory, because `%types` can change while the entry stays shared.
-struct dt_value {
-    client_entry_t *entry; // Holds a reference.
-    dt_value_type_t type;  // DT_VALUE_ABSENT for a `%types` key.
-};
 
 typedef enum {
     CLIENT_FLAW_NONE,
@@ -38,11 +28,11 @@ struct client_entry {
     dt_value_type_t type;            // Text, bytes, map or list. ABSENT for a mount point.
     bool is_temporary;               // It has a time to live, or belongs to a session.
     bool sealed;
-    dt_value_t *children;   // Sorted by segment.
-    size_t count, capacity; // Of the children.
+    client_children_t children; // Sorted by segment.
 
     // Set when a directory is sealed.
-    const dt_value_t **items; // The children that are part of the document, in its order.
+    // The children that are part of the document, in its order. NULL if these are all, as they stand.
+    const dt_value_t **items;
     size_t item_count;
     bool has_order;                // Its `%types` keys list the order of its names.
     client_flaw_t flaw;            // Why the directory is not a valid document.
@@ -65,8 +55,14 @@ bool client_tree_set (client_tree_t *self, dt_bytes_t path, const dt_node_t *nod
 // The entry's child with this segment, or NULL.
 dt_value_t *client_entry_child (const client_entry_t *self, dt_bytes_t segment);
 
-// Drop a reference. Accepts NULL.
-void client_entry_release (client_entry_t *self);
+// Find where that child is, or where it belongs.
+bool client_entry_search (const client_entry_t *self, dt_bytes_t segment, size_t *position);
+
+// The position must be below `item_count`.
+static inline const dt_value_t *client_entry_item (const client_entry_t *self, size_t position)
+{
+    return self->items ? self->items[position] : client_children_at (&self->children, position);
+}
 
 static inline bool client_entry_is_directory (const client_entry_t *self)
 {

@@ -35,7 +35,8 @@ size_t dt_value_count (const dt_value_t *self)
 
 const dt_value_t *dt_value_at (const dt_value_t *self, size_t position)
 {
-    return self && position < self->entry->item_count ? self->entry->items[position] : NULL;
+    return self && position < self->entry->item_count ? client_entry_item (self->entry, position)
+                                                      : NULL;
 }
 
 const dt_value_t *dt_value_member (const dt_value_t *self, dt_bytes_t name)
@@ -50,7 +51,7 @@ const dt_value_t *dt_value_member (const dt_value_t *self, dt_bytes_t name)
     dt_buffer_deinit (&segment);
     bool has_other_spellings = name.bytes > 0 && memchr (name.data, '%', name.bytes);
     for (size_t i = 0; !found && has_other_spellings && i < self->entry->item_count; i++) {
-        const dt_value_t *item = self->entry->items[i];
+        const dt_value_t *item = client_entry_item (self->entry, i);
         found = client_tree_compare (item->entry->name, name) == 0 ? item : NULL;
     }
     return found;

@@ -90,10 +90,11 @@ typedef struct {
     size_t count;    // Of the items so far.
 } s_placing_t;
 
-static void s_place (s_placing_t *self, const dt_value_t *child)
+static void s_place (s_placing_t *self, size_t position)
 {
-    if (child && child->type != DT_VALUE_ABSENT && !self->is_placed[child - self->map->children]) {
-        self->is_placed[child - self->map->children] = true;
+    const dt_value_t *child = client_children_at (&self->map->children, position);
+    if (child->type != DT_VALUE_ABSENT && !self->is_placed[position]) {
+        self->is_placed[position] = true;
         self->map->items[self->count++] = child;
     }
 }
@@ -101,17 +102,19 @@ static void s_place (s_placing_t *self, const dt_value_t *child)
 static void s_place_listed (void *user, protocol_type_t member, const void *name, size_t bytes)
 {
     s_placing_t *self = user;
-    if (member == PROTOCOL_TYPE_ORDER) {
-        s_place (self, client_entry_child (self->map, dt_bytes (name, bytes)));
+    size_t position;
+    if (member == PROTOCOL_TYPE_ORDER &&
+        client_entry_search (self->map, dt_bytes (name, bytes), &position)) {
+        s_place (self, position);
     }
 }
 
 // The names that the order lists come first.
 static void s_order_map (client_entry_t *self)
 {
-    s_placing_t placing = {self, dt_zalloc (self->count, sizeof (bool)), 0};
+    s_placing_t placing = {self, dt_zalloc (self->children.count, sizeof (bool)), 0};
     dt_buffer_t segment = {0};
-    for (size_t i = 0; i < self->count - self->item_count; i++) {
+    for (size_t i = 0; i < self->children.count - self->item_count; i++) {
         dt_buffer_clear (&segment);
         protocol_types_append_segment (&segment, i);
         const dt_value_t *part = client_entry_child (self, dt_bytes (segment.data, segment.bytes));
@@ -120,35 +123,29 @@ static void s_order_map (client_entry_t *self)
                                         s_place_listed, &placing);
         }
     }
-    for (size_t i = 0; i < self->count; i++) {
-        s_place (&placing, &self->children[i]);
+    for (size_t i = 0; i < self->children.count; i++) {
+        s_place (&placing, i);
     }
     dt_buffer_deinit (&segment);
     free (placing.is_placed);
 }
 
-static void s_seal (client_entry_t *self)
+// Give a directory its items, with their types and in their order.
+static void s_arrange (client_entry_t *self)
 {
-    if (self->sealed) {
-        return;
-    }
-    self->items = dt_malloc (self->count * sizeof *self->items);
-    for (size_t i = 0; i < self->count; i++) {
-        dt_value_t *child = &self->children[i];
-        client_entry_t *entry = child->entry;
-        s_seal (entry);
+    self->items = dt_malloc (self->children.count * sizeof *self->items);
+    for (size_t i = 0; i < self->children.count; i++) {
+        const dt_value_t *child = client_children_own (&self->children, i);
+        const client_entry_t *entry = child->entry;
         if (entry->flaw || entry->type == DT_VALUE_ABSENT) {
             s_blame (self, entry->flaw ? CLIENT_FLAW_BELOW : CLIENT_FLAW_MOUNT, entry);
         }
-        child->type = protocol_types_is_segment (entry->segment.data, entry->segment.bytes)
-                          ? DT_VALUE_ABSENT
-                          : entry->type;
         if (child->type != DT_VALUE_ABSENT) {
             self->items[self->item_count++] = child;
         }
     }
-    for (size_t i = 0; i < self->count; i++) {
-        const dt_value_t *child = &self->children[i];
+    for (size_t i = 0; i < self->children.count; i++) {
+        const dt_value_t *child = client_children_at (&self->children, i);
         if (child->type == DT_VALUE_ABSENT &&
             !protocol_types_read (child->entry->value.data, child->entry->value.bytes,
                                   s_assign_type, self)) {
@@ -161,6 +158,39 @@ static void s_seal (client_entry_t *self)
     }
     if (self->type == DT_VALUE_MAP && self->has_order) {
         s_order_map (self);
+    }
+}
+
+// The chunks that are still sealed come from a directory that needed no arranging.
+static void s_seal (client_entry_t *self)
+{
+    if (self->sealed) {
+        return;
+    }
+    const client_children_t *children = &self->children;
+    bool is_plain = true;
+    for (size_t run = 0; run < children->run_count; run++) {
+        client_chunk_t *chunk = children->runs[run].chunk;
+        for (size_t i = 0; !chunk->is_sealed && i < chunk->count; i++) {
+            dt_value_t *child = &chunk->values[i];
+            client_entry_t *entry = child->entry;
+            s_seal (entry);
+            child->type = protocol_types_is_segment (entry->segment.data, entry->segment.bytes)
+                              ? DT_VALUE_ABSENT
+                              : entry->type;
+            is_plain &= child->type != DT_VALUE_ABSENT && !entry->flaw &&
+                        !memchr (entry->name.data, '%', entry->name.bytes);
+        }
+    }
+    if (is_plain) {
+        self->item_count = children->count;
+    } else {
+        s_arrange (self);
+    }
+    for (size_t run = 0; run < children->run_count; run++) {
+        if (!children->runs[run].chunk->is_sealed) { // Other threads may be reading the others.
+            children->runs[run].chunk->is_sealed = true;
+        }
     }
     self->sealed = true;
 }
@@ -249,8 +279,8 @@ static void s_each (const client_entry_t *entry, dt_buffer_t *path, client_view_
                                (entry->is_temporary ? DT_NODE_TEMPORARY : 0),
                       .value = entry->value};
     visit (user, dt_bytes (path->data, path->bytes), &node);
-    for (size_t i = 0; i < entry->count; i++) {
-        s_each (entry->children[i].entry, path, visit, user);
+    for (size_t i = 0; i < entry->children.count; i++) {
+        s_each (client_children_at (&entry->children, i)->entry, path, visit, user);
     }
     path->bytes = parent_bytes;
 }

@@ -14,9 +14,9 @@ struct dt_view {
     dt_value_t root; // Its entry is NULL if nothing is at the mirrored path.
 };
 
-// Make a view of the tree as it is now. The work is proportional to the children of the directories
-// that have changed. Returns NULL if the tree is not a valid document; the code and message of
-// `status` then say why, with `path` as the root's path.
+// Make a view of the tree as it is now. The work is small, but proportional to the children of a
+// changed directory that has types, or a name with a percent sign. Returns NULL if the tree is not
+// a valid document; the code and message of `status` then say why, with `path` as the root's path.
 dt_view_t *client_view_new (client_tree_t *tree, uint64_t index, dt_bytes_t path,
                             dt_mirror_status_t *status);
 
