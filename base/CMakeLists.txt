@@ -11,15 +11,15 @@ if (CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
     set_source_files_properties (dt_hash.c PROPERTIES COMPILE_DEFINITIONS DT_HASH_AVX2)
 endif ()
 
-# The engine does not depend on libsodium.
-if (NOT DT_ENGINE_ONLY)
-    dt_need (SODIUM libsodium)
-    dt_library (dt_base64 SOURCES dt_base64.c LINK dt_base PkgConfig::SODIUM)
-endif ()
-
 # The edges of the pure part: files that talk to the operating system.
 dt_library (dt_base_posix
     SOURCES dt_env_posix.c dt_heap_posix.c dt_log_line_posix.c dt_log_queue_posix.c dt_streams_posix.c
             dt_file_watch_posix.c dt_moment_posix.c dt_path_posix.c dt_pause_posix.c dt_resources_posix.c dt_settings_posix.c
     LINK dt_base)
 target_link_libraries (dt_base_posix PRIVATE Threads::Threads) # for the queue of log lines, and dt_heap_grow
+
+# The engine does not depend on libsodium. Without it, `dt_need` leaves this file, so this comes last.
+if (NOT DT_ENGINE_ONLY)
+    dt_need (SODIUM libsodium)
+    dt_library (dt_base64 SOURCES dt_base64.c LINK dt_base PkgConfig::SODIUM)
+endif ()
