@@ -8,7 +8,7 @@ from lib import check, check_equal
 
 OTHER_PROGRAMS = re.compile(r"\b(ulimit|etcdctl|etcdutl|ssh|setsid)\b|-infinity")
 # These have a grammar or a command line of their own, or are checked by a test of their own.
-OWN_FLAGS = re.compile(r"dtctl_(statement|guess)\.c|dtkv/bench/|_bench\.c")
+OWN_FLAGS = re.compile(r"dtctl_(statement|guess)\.c|dtkv/cli/bench/|_bench\.c")
 # Parts of messages, which are added only for a command that has the flag, or to a command's name.
 PARTS = {
     " --observer",

@@ -243,8 +243,12 @@ def test_a_batch_is_read_as_editors_and_spreadsheets_save_it(workspace):
 
 def test_a_file_without_end_is_refused_soon_and_named(workspace):
     node = workspace.node()
-    ran = node.ctl("batch", "/dev/zero", code=8, wait_s=10)
-    check("/dev/zero, line 1: it has more than" in ran.err, ran.err)
+    ran = node.ctl("batch", "/dev/zero", code=2, wait_s=10)
+    check("/dev/zero" in ran.err and "the text is damaged" in ran.err, ran.err)
+    sparse = workspace.file("sparse", "put a ")
+    os.truncate(sparse, 2**40)
+    ran = node.ctl("batch", sparse, code=8, wait_s=10)
+    check("sparse, line 1: it has more than" in ran.err, ran.err)
     ran = node.ctl("batch", "-", stdin="put a 1\n".encode("utf-32"), code=2)
     check("standard input" in ran.err and "save it as UTF-8" in ran.err, ran.err)
 

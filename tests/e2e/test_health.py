@@ -176,7 +176,9 @@ def test_status_at_a_node_without_the_first_group(workspace):
     status = cluster.nodes[3].ctl("status", "-o", "json").record()
     check_equal((status["node"], status["group"]), (3, 2))
     cluster.ctl("--group", "2", "member", "remove", "3", "--force")
-    cluster.ctl("group", "rm", "2", "--on", "3", "--yes")
+    # The catalog may be founded just now, and then lacks a node that is a member of no group.
+    place = f"3={cluster.peer[3]},{cluster.service[3]}"
+    cluster.ctl("group", "rm", "2", "--on", "3", "--node", place, "--yes")
     status = cluster.nodes[3].ctl("status", "-o", "json").record()
     check_equal((status["node"], status["role"]), (3, "none"))
 

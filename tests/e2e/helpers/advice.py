@@ -140,11 +140,9 @@ class Programs:
 def commands_by_string():
     """{(file, text): the commands of dtctl whose code can reach that string}"""
     parts = {}
-    for file in [
-        *(ROOT / "dtkv/cli").rglob("*.c"),
-        *(ROOT / "dtkv/service").rglob("*.c"),
-        *(ROOT / "dtkv/service/backup").glob("*.c"),
-    ]:
+    files = [*(ROOT / "dtkv/cli").rglob("*.c"), *(ROOT / "dtkv/service").rglob("*.c")]
+    # dtbench is a program of its own. What config/ says depends on whether it reads or writes a file.
+    for file in (file for file in files if file.parent.name not in ("bench", "config")):
         for part in re.split(r"\n\n(?=\S)", file.read_text()):
             code = C_TOKEN.sub("", part)
             if head := re.search(r"^\w[^(=;{]*?(\w+)(?:\[\w*\])* [(=]", code, re.M):
