@@ -24,8 +24,8 @@ add_library (dt_planted OBJECT ${DT_PLANTED_FILES} ${DT_PLANTED_SWITCH})
 target_compile_definitions (dt_planted PRIVATE DT_PLANTED_BUGS)
 add_dependencies (dt_planted dt_planted_list)
 
-# dt_plant_all (target [folder])
-# Give a program all planted bugs, or those of one folder. Its tests need the label `planted`.
+# dt_plant_all (target [pattern])
+# Give a program all planted bugs, or those of the folders that match a pattern. Its tests need the label `planted`.
 function (dt_plant_all target)
     target_sources (${target} PRIVATE "$<FILTER:$<TARGET_OBJECTS:dt_planted>,INCLUDE,${ARGN}/|sim_planted>")
     target_compile_definitions (${target} PRIVATE DT_PLANTED_BUGS)

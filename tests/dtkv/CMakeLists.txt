@@ -95,7 +95,7 @@ dt_test (test_dtkv_session_list SOURCES test_dtkv_session_list.c LINK dt_kv_mode
 dt_test (test_dtkv_guarded SOURCES test_dtkv_guarded.c LINK dt_kv_model)
 # The same with planted bugs, each of which they must find.
 foreach (test guarded watch sweep topic_move_model)
-    dt_program (test_dtkv_${test}_planted SOURCES test_dtkv_${test}.c LINK dt_kv_model)
+    dt_program (test_dtkv_${test}_planted SOURCES test_dtkv_${test}.c LINK dt_kv_model dt_session_machine)
     dt_link_check (test_dtkv_${test}_planted)
     dt_plant_all (test_dtkv_${test}_planted "(dtkv/core|raft/session)")
 endforeach ()
