@@ -296,6 +296,20 @@ def test_flags_are_read_by_their_values(workspace: lib.Workspace) -> None:
     check_equal(http_.ask("DELETE", "/v1/keys/app?recursive=yes&recursive").status, 204)
 
 
+def test_a_listing_of_the_past_does_not_vouch_for_newer_keys(workspace: lib.Workspace) -> None:
+    http_ = console(workspace)
+    then = http_.put("/v1/keys/p/a", b"1").headers["ETag"].strip('"')
+    http_.put("/v1/keys/p/b", b"2")
+    for target in "keys/p/?", "keys/p/?packed&", "keys/p/?count&", "keys/p/a?", "documents/p?":
+        check_equal(http_.get(f"/v1/{target}at={then}").headers["Dongting-Index"], then, target)
+        check("Dongting-Index" not in http_.get(f"/v1/{target}at=0s+ago").headers, target)
+    for at, expected in (then, int(then)), ("0s+ago", 0):
+        index = http_.get(f"/v1/keys/p/?at={at}").json()["index"]
+        check_equal(index, expected)
+        guard = {"If-Match": f'"{index}"'}
+        check_equal(http_.ask("DELETE", "/v1/keys/p?recursive", headers=guard).status, 412)
+
+
 def test_a_key_has_a_past(workspace: lib.Workspace) -> None:
     http_ = console(workspace)
     tags = [http_.put("/v1/keys/k", value).headers["ETag"].strip('"') for value in (b"old", b"new")]

@@ -18,6 +18,7 @@
 #include "dtkv/service/service_json.h"
 #include "dtkv/service/topic/topic_rules.h"
 #include "transport/protocol/protocol_code.h"
+#include "transport/protocol/protocol_past.h"
 
 #define REPEATED     "%s is given more than once, with different values"
 #define BAD_ENCODING "the parameter %s has invalid percent-encoding; write a percent sign as %%25"
@@ -271,13 +272,18 @@ void console_answer_tag (console_call_t *self, uint64_t index)
     http_answer_header (self->answer, "ETag", tag);
 }
 
-void console_answer_index (console_call_t *self, uint64_t index)
+uint64_t console_answer_index (console_call_t *self, uint64_t index)
 {
+    if (protocol_past_time_ms (self->at)) {
+        return 0;
+    }
+    index = self->at > 0 && self->at < index ? self->at : index;
     if (index > 0) {
         char text[32];
         snprintf (text, sizeof text, "%" PRIu64, index);
         http_answer_header (self->answer, "Dongting-Index", text);
     }
+    return index;
 }
 
 static bool s_fail (console_call_t *self, int status, int code, int reason, dt_outcome_t outcome,

@@ -106,6 +106,7 @@ struct console_call {
     bool has_turn;                 // See console_call_take_turn.
     console_condition_t condition; // All lines of If-Match and If-None-Match.
     dt_call_options_t reading;     // How to read. Only console_stale_run and watches set it.
+    uint64_t at;                   // The moment of the past that it reads, or 0.
     json_t *error_fields;          // What console_error_field has collected, or NULL. Owned.
     dt_queue_name_t queue;         // Or the timer or producer. console_call_split sets it.
     int variant;                   // Of the action that the body names; see console_action_t.
@@ -243,8 +244,9 @@ void console_answer_page (console_call_t *self, json_t *items, json_t *next);
 // The index of a key's last change, as its entity tag.
 void console_answer_tag (console_call_t *self, uint64_t index);
 
-// The index of the state that was read, as the header Dongting-Index. 0 adds no header.
-void console_answer_index (console_call_t *self, uint64_t index);
+// Given a reply's index, answer with that of the state that was read, as the header Dongting-Index, and
+// return it. 0 adds no header. That is also the result for a time in the past, whose index no reply has.
+uint64_t console_answer_index (console_call_t *self, uint64_t index);
 
 // Answer as `look` does, or with its last answer if that was given within a second, to the same client
 // key and for the same question. So several open pages cost no more than one.

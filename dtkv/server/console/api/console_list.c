@@ -231,7 +231,7 @@ void console_list_answer (console_call_t *self, console_items_t *items, uint64_t
                           ((const uint8_t *) moment.data)[i]);
     }
     const dt_bytes_t next = dt_bytes (text.data, text.bytes);
-    console_answer_index (self, index);
+    index = console_answer_index (self, index);
     console_items_answer (
         items, self,
         console_json_with_params (json_pack (

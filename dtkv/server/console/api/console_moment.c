@@ -73,6 +73,7 @@ bool console_moment_at (console_call_t *call, document_past_use_t use, uint64_t 
     bool is_chosen =
         console_moment_parameter (call, "at", index) && console_caller_init (&caller, call);
     if (is_chosen) {
+        call->at = *index;
         console_moment_answer (call, *index);
         is_chosen =
             document_past_choose (&caller.base, console_call_path (call), use, index, NULL) == 0;

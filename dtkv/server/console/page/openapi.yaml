@@ -1083,8 +1083,7 @@ components:
       required: true
       schema: {type: string}
     Index:
-      description: The log index of the state that was read. A 404 of the same request has this header too.
-      required: true
+      description: The log index of the state that was read. A 404 of the same request has this header too, but a read at a past time does not.
       schema: {type: integer, format: int64}
 
   parameters:
