@@ -277,6 +277,9 @@ def test_ranges(workspace: lib.Workspace) -> None:
             )
         lib.check_equal([listed(limit=limit) for limit in (0, 3, 9)], [[], names[:3], names])
         lib.check_equal(listed(limit=2, reverse=True, values=False), [b"\xff0", b"\xff"])
+        (name,) = store.list("r", limit=1, values=False)
+        raises(ValueError, lambda: name.is_directory, "only the name")
+        raises(ValueError, lambda: store.list("r", values=False, meta=True), "leave out values")
         lib.check_equal(store.run(do.page("r", at=index)).at, index)
         raises(
             ValueError,

@@ -10,7 +10,7 @@ import (
 type Item struct {
 	Path    Path
 	Kind    string // such as "value", "directory", "temporary", "lock" or "topic"
-	Value   []byte // nil for a directory
+	Value   []byte // nil for a directory; in a listing, a mount point has the number of its group
 	Index   int64  // the log index of the last change, for IfIndex
 	Version int64  // counts the writes of the key, from 1
 }

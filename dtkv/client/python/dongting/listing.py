@@ -78,7 +78,7 @@ class Listing:
     They all show the moment at which the first was read. If the node's history has lost that, Compacted is raised.
 
     recursive: include the whole subtree, also behind mount points. A directory comes before its children.
-    values: if False, fetch only the names.
+    values: if False, fetch only the names. `is_directory` and its like then raise ValueError.
     meta: also fetch the metadata.
     within: only the children in this range.
     reverse: start with the last child.
@@ -199,7 +199,7 @@ class Listing:
     async def _describe_mounts(self, nodes: List[Node]) -> None:
         """Give mount points the flags and metadata of the directories or topics that they lead to."""
         for number, node in enumerate(nodes):
-            if node.is_mount and node.is_directory:
+            if self._values and node.is_mount and node.is_directory:
                 nodes[number] = await self._described(node) if self._patience >= 0.001 else node
                 if self._recursive:  # the rest of the page is read again
                     return
@@ -223,7 +223,7 @@ class Listing:
         """The nodes of a page that come next. What is behind a mount point follows, from another group; then the rest."""
         nodes = got.nodes
         for number, node in enumerate(nodes if self._recursive and not self._is_joined else ()):
-            leads_on = node.is_mount and node.is_directory
+            leads_on = self._values and node.is_mount and node.is_directory
             if leads_on or (self._mounts and to_path(node.path) in self._mounts):
                 mount = to_path(node.path)
                 behind = position._replace(after=mount[len(position.join(b"")) :])

@@ -23,6 +23,7 @@ from typing import (
     Optional,
     Sequence,
     Tuple,
+    Type,
     TypeVar,
     Union,
     get_args,
@@ -296,28 +297,40 @@ class Node(NamedTuple):
 
     @property
     def is_directory(self) -> bool:
-        return bool(self.flags & NODE_DIRECTORY)
+        return self._has(NODE_DIRECTORY)
 
     @property
     def is_lock(self) -> bool:
-        return bool(self.flags & NODE_LOCK)
+        return self._has(NODE_LOCK)
 
     @property
     def is_temporary(self) -> bool:
-        return bool(self.flags & NODE_TEMPORARY)
+        return self._has(NODE_TEMPORARY)
 
     @property
     def is_mount(self) -> bool:
-        return bool(self.flags & NODE_MOUNT)
+        return self._has(NODE_MOUNT)
 
     @property
     def is_attached(self) -> bool:
-        return bool(self.flags & NODE_ATTACHED)
+        return self._has(NODE_ATTACHED)
 
     @property
     def is_topic(self) -> bool:
         """True for a topic, which is a directory, and for its consumers, which are keys."""
-        return bool(self.flags & NODE_TOPIC) and not _RESERVED.search(self.path)
+        return self._has(NODE_TOPIC) and not _RESERVED.search(self.path)
+
+    def _has(self, flag: int) -> bool:
+        return bool(self.flags & flag)
+
+
+class _Name(Node):
+    """An item of a listing that has fetched only the names."""
+
+    __slots__ = ()
+
+    def _has(self, flag: int) -> bool:
+        raise ValueError(f"only the name of {self.path!r} was fetched; list without values=False")
 
 
 class _Ends(NamedTuple):
@@ -432,7 +445,7 @@ def to_node(path: Text, node: Sequence[Any]) -> Node:
     return Node(to_text(path), node[0], None if value is None else to_value(value), *meta[:10])
 
 
-def _listed(prefix: bytes, items: Sequence[Sequence[Any]]) -> List[Node]:
+def _listed(prefix: bytes, items: Sequence[Sequence[Any]], kind: Type[Node]) -> List[Node]:
     """To an application, a mount point is a directory. With the group 0, its subtree has left."""
     nodes, new, no_meta = [], tuple.__new__, (0,) * 10
     for item in items:  # This takes a third of the time that `to_node` would.
@@ -441,7 +454,7 @@ def _listed(prefix: bytes, items: Sequence[Sequence[Any]]) -> List[Node]:
             flags, value = flags | NODE_DIRECTORY, None
         path = (prefix + item[0]).decode("utf-8", "surrogateescape")
         meta = (*rest[0], *no_meta)[:10] if rest and rest[0] else no_meta
-        nodes.append(new(Node, (path, flags, value) + meta))
+        nodes.append(new(kind, (path, flags, value) + meta))
     return nodes
 
 
@@ -523,11 +536,14 @@ def page(
         | KEYS_ONLY * (not to_flag("values", values))
         | META * to_flag("meta", meta)
     )
+    if meta and not values:
+        raise ValueError("meta brings the values too; leave out values=False")
     prefix = key + b"." if key else b""
     index = None if at is None else to_moment("at", at)
 
     def read(reply: Reply) -> Page:
-        return Page(_listed(prefix, reply.body[0]), reply.body[1], index or reply.at)
+        nodes = _listed(prefix, reply.body[0], Node if values else _Name)
+        return Page(nodes, reply.body[1], index or reply.at)
 
     flags |= REVERSE * to_flag("reverse", reverse)
     operation, body = _listing(key, flags, within, at, limit, after)
