@@ -1,5 +1,7 @@
 #include "base/dt_text.h"
 
+#include <errno.h>
+#include <iconv.h>
 #include <string.h>
 
 #include "base/dt_error.h"
@@ -54,54 +56,33 @@ bool dt_utf8_is_valid (const void *data, size_t bytes)
     return true;
 }
 
-static void s_append_character (dt_buffer_t *out, uint32_t code)
-{
-    uint8_t text[4];
-    size_t bytes = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
-    static const uint8_t first[] = {0, 0x00, 0xc0, 0xe0, 0xf0};
-    for (size_t i = bytes - 1; i > 0; i--) {
-        text[i] = (uint8_t) (0x80 | (code & 0x3f));
-        code >>= 6;
-    }
-    text[0] = (uint8_t) (first[bytes] | code);
-    dt_buffer_append (out, text, bytes);
-}
-
-// Take one unit of UTF-16.
-static int s_take_unit (dt_text_t *self, uint32_t unit, dt_buffer_t *out)
-{
-    bool is_high = unit >= 0xd800 && unit < 0xdc00;
-    bool is_low = unit >= 0xdc00 && unit < 0xe000;
-    if ((self->high != 0) != is_low) {
-        return DT_ERR_INVALID;
-    }
-    if (is_high) {
-        self->high = unit;
-    } else if (is_low) {
-        s_append_character (out, 0x10000 + ((self->high - 0xd800) << 10) + (unit - 0xdc00));
-        self->high = 0;
-    } else {
-        s_append_character (out, unit);
-    }
-    return 0;
-}
-
 static int s_take (dt_text_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *out)
 {
     if (self->encoding == DT_TEXT_PLAIN) {
         dt_buffer_append (out, data, bytes);
         return 0;
     }
-    size_t low = self->encoding == DT_TEXT_UTF16_LE ? 0 : 1;
-    int rc = 0;
-    for (size_t i = 0; i < bytes && rc == 0; i++) {
-        self->begun[self->begun_bytes++] = data[i];
-        if (self->begun_bytes == 2) {
-            self->begun_bytes = 0;
-            rc = s_take_unit (self, self->begun[low] | (uint32_t) self->begun[1 - low] << 8, out);
-        }
+    iconv_t converter =
+        iconv_open ("UTF-8", self->encoding == DT_TEXT_UTF16_LE ? "UTF-16LE" : "UTF-16BE");
+    if ((intptr_t) converter == -1) {
+        return DT_ERR_INVALID;
     }
-    return rc;
+    dt_buffer_t whole = {0};
+    dt_buffer_append (&whole, self->begun, self->begun_bytes);
+    dt_buffer_append (&whole, data, bytes);
+    size_t left = whole.bytes, space = 2 * left + 1;
+    char *from = (char *) whole.data, *to = (char *) dt_buffer_reserve (out, space);
+    // EINVAL: the bytes end inside a character.
+    const bool is_valid =
+        iconv (converter, &from, &left, &to, &space) != (size_t) -1 || errno == EINVAL;
+    out->bytes = (size_t) ((uint8_t *) to - out->data);
+    self->begun_bytes = is_valid ? left : 0;
+    if (self->begun_bytes > 0) {
+        memcpy (self->begun, from, left);
+    }
+    iconv_close (converter);
+    dt_buffer_deinit (&whole);
+    return is_valid ? 0 : DT_ERR_INVALID;
 }
 
 // Tell the encoding by the first bytes of a file, four unless it is shorter, and take them.
@@ -145,5 +126,5 @@ int dt_text_decode (dt_text_t *self, const void *data, size_t bytes, dt_buffer_t
 int dt_text_end (dt_text_t *self, dt_buffer_t *out)
 {
     int rc = self->encoding == DT_TEXT_UNKNOWN ? s_begin (self, out) : 0;
-    return rc == 0 && (self->begun_bytes > 0 || self->high) ? DT_ERR_INVALID : rc;
+    return rc == 0 && self->begun_bytes > 0 ? DT_ERR_INVALID : rc;
 }

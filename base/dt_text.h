@@ -35,7 +35,6 @@ typedef struct {
     dt_text_encoding_t encoding;
     uint8_t begun[4]; // bytes that wait for those behind them
     size_t begun_bytes;
-    uint32_t high; // first half of a character outside the basic plane; 0: none
 } dt_text_t;
 
 // Append the text of the next bytes of a file. DT_ERR_INVALID: it is UTF-32 or damaged UTF-16, or

@@ -6,6 +6,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <iconv.h>
 #include <limits.h>
 #include <locale.h>
 #include <netdb.h>
@@ -21,7 +22,7 @@
 #include "base/dt_archive.h"
 
 // These are set before main.
-static char s_zones[PATH_MAX], s_certificates[PATH_MAX], s_locales[PATH_MAX];
+static char s_zones[PATH_MAX], s_certificates[PATH_MAX], s_locales[PATH_MAX], s_charsets[PATH_MAX];
 
 const char *dt_archive_zones (void)
 {
@@ -68,25 +69,49 @@ int getaddrinfo (const char *name, const char *service, const struct addrinfo *h
     return next ("127.0.0.1", service, hints, found);
 }
 
+typedef struct {
+    char **own;
+    int directory;
+} s_loan_t;
+
+// Until s_end_loan, the environment has one variable, which names a directory. Such variables are
+// lists, so they could not hold a path with a colon. Unlike setenv, this frees nothing that another
+// thread may be reading.
+static s_loan_t s_lend (const char *name, const char *path)
+{
+    static char variable[64], *variables[] = {variable, NULL};
+    const s_loan_t loan = {environ, open (path, O_PATH | O_CLOEXEC)};
+    snprintf (variable, sizeof variable, "%s=/proc/self/fd/%d", name, loan.directory);
+    environ = variables;
+    return loan;
+}
+
+static void s_end_loan (s_loan_t loan)
+{
+    environ = loan.own;
+    close (loan.directory);
+}
+
 // Without a locale that glibc can read, dtctl's shell would drop every character outside ASCII.
 char *setlocale (int category, const char *locale)
 {
     __typeof__ (setlocale) *next = dlsym (RTLD_NEXT, "setlocale");
     char *chosen = next (category, locale);
     if (!chosen && category == LC_CTYPE) {
-        // LOCPATH is a list, so it could not hold a path with a colon.
-        static char variable[64];
-        const int directory = open (s_locales, O_PATH | O_CLOEXEC);
-        snprintf (variable, sizeof variable, "LOCPATH=/proc/self/fd/%d", directory);
-        // Unlike setenv, this frees nothing that another thread may be reading.
-        static char *variables[] = {variable, NULL};
-        char **own = environ;
-        environ = variables;
+        const s_loan_t loan = s_lend ("LOCPATH", s_locales);
         chosen = next (category, "C.utf8");
-        environ = own;
-        close (directory);
+        s_end_loan (loan);
     }
     return chosen;
+}
+
+// The host's iconv modules are built for another glibc. An open converter keeps ours loaded.
+static void s_load_utf16 (void)
+{
+    const s_loan_t loan = s_lend ("GCONV_PATH", s_charsets);
+    (void) iconv_open ("UTF-8", "UTF-16LE");
+    (void) iconv_open ("UTF-8", "UTF-16BE");
+    s_end_loan (loan);
 }
 
 // The host's NSS modules are built for another glibc. These two sources are part of glibc itself.
@@ -118,6 +143,8 @@ __attribute__ ((constructor)) static void s_adapt (void)
     snprintf (s_zones, PATH_MAX, "%.*s../share/dongting/zoneinfo", bytes, path);
     snprintf (s_certificates, PATH_MAX, "%.*s../share/dongting/certificates.pem", bytes, path);
     snprintf (s_locales, PATH_MAX, "%.*s../share/dongting/locale", bytes, path);
+    snprintf (s_charsets, PATH_MAX, "%.*s../share/dongting/gconv", bytes, path);
     s_limit_name_services ();
+    s_load_utf16 ();
     s_load_local_zone ();
 }

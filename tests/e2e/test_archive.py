@@ -217,6 +217,14 @@ def test_the_shell_reads_utf8_without_a_locale(workspace):
     lib.until(lambda: host.run("dtctl get lake", code=None).lines == ["洞庭"], "the typed value")
 
 
+def test_utf16_is_read_without_the_modules_of_the_host(workspace):
+    host = Host(workspace)
+    host.node()
+    for form in "utf-16-le", "utf-16-be":
+        host.run("dtctl batch -", stdin=f"\ufeffput lake {form}😀\n".encode(form))
+        check_equal(host.run("dtctl get lake").lines, [f"{form}😀"])
+
+
 def test_other_programs_inherit_nothing(workspace):
     host = Host(workspace)
     host.node()

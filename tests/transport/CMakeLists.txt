@@ -78,3 +78,4 @@ dt_test (test_key_file SOURCES test_key_file.c LINK dt_transport_zmq PkgConfig::
 dt_fuzz (fuzz_key_file SOURCES fuzz_key_file.c LINK dt_security)
 
 dt_schedule ("^test_(peer_actor|zmtp_limits|zmtp_relay)$" LABEL slow)
+dt_test (test_protocol_types SOURCES test_protocol_types.c LINK dt_protocol)

@@ -187,24 +187,42 @@ static inline bool s_token (s_input_t *in, const char *word)
     return s_word (in, word);
 }
 
-// One or more \uXXXX in a row, which are UTF-16. The first \u has been read.
-static bool s_unicode (s_input_t *in, dt_buffer_t *out)
+static bool s_unit (s_input_t *in, uint32_t *unit)
 {
-    dt_text_t decoder = {.encoding = DT_TEXT_UTF16_BE};
-    do {
-        uint8_t unit[2] = {0};
-        for (int i = 0; i < 4; i++) {
-            if (!s_one_of (in, "0123456789abcdefABCDEF")) {
-                return false;
-            }
-            uint8_t digit = in->place[-1];
-            unit[i / 2] = (uint8_t) (unit[i / 2] * 16 + (digit & 15) + (digit > '9' ? 9 : 0));
-        }
-        if (dt_text_decode (&decoder, unit, sizeof unit, out) != 0) {
+    *unit = 0;
+    for (int i = 0; i < 4; i++) {
+        if (!s_one_of (in, "0123456789abcdefABCDEF")) {
             return false;
         }
-    } while (s_word (in, "\\u"));
-    return dt_text_end (&decoder, out) == 0;
+        const uint8_t digit = in->place[-1];
+        *unit = *unit * 16 + (digit & 15) + (digit > '9' ? 9 : 0);
+    }
+    return true;
+}
+
+// A \uXXXX, or a surrogate pair of them. The first \u has been read. All replicas must get the same
+// result, so this does not use iconv, which needs files of the machine.
+static bool s_unicode (s_input_t *in, dt_buffer_t *out)
+{
+    uint32_t code, low;
+    if (!s_unit (in, &code)) {
+        return false;
+    }
+    if (code >= 0xd800 && code < 0xe000) {
+        if (code >= 0xdc00 || !s_word (in, "\\u") || !s_unit (in, &low) || low < 0xdc00 ||
+            low >= 0xe000) {
+            return false;
+        }
+        code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
+    }
+    static const uint8_t first[] = {0x00, 0xc0, 0xe0, 0xf0};
+    const int more = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+    for (int i = more; i >= 0; i--) {
+        const uint32_t bits = code >> 6 * i;
+        dt_buffer_append (out, &(uint8_t){i == more ? first[more] | bits : 0x80 | (bits & 0x3f)},
+                          1);
+    }
+    return true;
 }
 
 // An escape, or a run of other characters.
