@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
 // Offsets of the limits beside their names, so that one loop writes and one finds them.
 static const struct {
@@ -20,44 +20,28 @@ static const struct {
 // Every body here starts at depth 2: the request or reply around it is the first level.
 #define BODY_DEPTH (MSGPACK_DEPTH_MAX - 2)
 
-void protocol_hello_request_write (dt_buffer_t *buffer, const protocol_hello_request_t *hello)
+static int s_request (msgpack_codec_t codec, protocol_hello_request_t *self)
 {
-    msgpack_write_array (buffer, hello->client_name.data ? 3 : 2);
-    msgpack_write_uint (buffer, hello->version);
-    msgpack_write_uint (buffer, hello->features);
-    if (hello->client_name.data) {
-        msgpack_write_str (buffer, hello->client_name.data, (uint32_t) hello->client_name.bytes);
+    uint32_t rest = msgpack_codec_enter (codec, 2, self->client_name.data != NULL);
+    msgpack_codec_u64 (codec, &self->version);
+    msgpack_codec_u64 (codec, &self->features);
+    if (msgpack_codec_take (&rest, 1) && !msgpack_codec_nil (codec, false)) {
+        msgpack_codec_str (codec, &self->client_name);
     }
+    msgpack_codec_skip (codec, rest, BODY_DEPTH);
+    return msgpack_codec_finish (codec, 0);
 }
 
-// Skip elements of a later version and see that nothing is left behind the array.
-static int s_finish (msgpack_cursor_t *cursor, uint32_t elements)
+void protocol_hello_request_write (dt_buffer_t *buffer, const protocol_hello_request_t *hello)
 {
-    for (; elements && !cursor->rc; elements--) {
-        msgpack_cursor_skip (cursor, BODY_DEPTH);
-    }
-    return msgpack_cursor_finished (cursor) ? 0 : DT_ERR_MALFORMED;
+    protocol_hello_request_t copy = *hello;
+    (void) s_request (msgpack_writing (buffer), &copy);
 }
 
 int protocol_hello_request_read (msgpack_slice_t body, protocol_hello_request_t *hello)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
-    uint32_t elements = msgpack_cursor_array (&cursor);
-    if (elements < 2) {
-        return DT_ERR_MALFORMED;
-    }
     protocol_hello_request_t found = {0};
-    found.version = msgpack_cursor_uint (&cursor);
-    found.features = msgpack_cursor_uint (&cursor);
-    elements -= 2;
-    if (elements) {
-        elements--;
-        if (!msgpack_cursor_take_nil (&cursor)) {
-            found.client_name = msgpack_cursor_bytes (&cursor);
-        }
-    }
-    int rc = s_finish (&cursor, elements);
+    int rc = s_request (MSGPACK_READING (body.data, body.bytes), &found);
     if (rc == 0) {
         *hello = found;
     }
@@ -75,22 +59,6 @@ static void s_write_limits (dt_buffer_t *buffer, const protocol_limits_t *limits
     }
 }
 
-void protocol_hello_reply_write (dt_buffer_t *buffer, const protocol_hello_reply_t *hello)
-{
-    msgpack_write_array (buffer, 8);
-    msgpack_write_uint (buffer, hello->version);
-    msgpack_write_uint (buffer, hello->features);
-    msgpack_write_uint (buffer, hello->cluster_id);
-    msgpack_write_uint (buffer, hello->node_id);
-    msgpack_write_uint (buffer, hello->client_id);
-    s_write_limits (buffer, &hello->limits);
-    msgpack_write_array (buffer, hello->group_count);
-    for (uint32_t i = 0; i < hello->group_count; i++) {
-        msgpack_write_uint (buffer, hello->groups[i]);
-    }
-    msgpack_write_str (buffer, hello->server_version.data, (uint32_t) hello->server_version.bytes);
-}
-
 static void s_read_limits (msgpack_cursor_t *cursor, protocol_limits_t *limits)
 {
     for (uint32_t pairs = msgpack_cursor_map (cursor); pairs && !cursor->rc; pairs--) {
@@ -105,37 +73,40 @@ static void s_read_limits (msgpack_cursor_t *cursor, protocol_limits_t *limits)
     }
 }
 
-static void s_read_groups (msgpack_cursor_t *cursor, protocol_hello_reply_t *hello,
-                           uint32_t groups_max)
+// A reader counts all groups, but keeps only the first `groups_max`.
+static int s_reply (msgpack_codec_t codec, protocol_hello_reply_t *self, uint32_t groups_max)
 {
-    hello->group_count = msgpack_cursor_array (cursor);
-    for (uint32_t i = 0; i < hello->group_count && !cursor->rc; i++) {
-        uint32_t group = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-        if (i < groups_max) {
-            hello->groups[i] = group;
-        }
+    const uint32_t rest = msgpack_codec_enter (codec, 8, 0);
+    msgpack_codec_u64 (codec, &self->version);
+    msgpack_codec_u64 (codec, &self->features);
+    msgpack_codec_u64 (codec, &self->cluster_id);
+    msgpack_codec_u64 (codec, &self->node_id);
+    msgpack_codec_u64 (codec, &self->client_id);
+    if (codec.in) {
+        s_read_limits (codec.in, &self->limits);
+    } else {
+        s_write_limits (codec.out, &self->limits);
     }
+    msgpack_codec_count (codec, &self->group_count, UINT32_MAX);
+    for (uint32_t i = 0; i < self->group_count && !(codec.in && codec.in->rc); i++) {
+        msgpack_codec_u32 (codec, i < groups_max ? &self->groups[i] : &(uint32_t) {0});
+    }
+    msgpack_codec_str (codec, &self->server_version);
+    msgpack_codec_skip (codec, rest, BODY_DEPTH);
+    return msgpack_codec_finish (codec, 0);
+}
+
+void protocol_hello_reply_write (dt_buffer_t *buffer, const protocol_hello_reply_t *hello)
+{
+    protocol_hello_reply_t copy = *hello;
+    (void) s_reply (msgpack_writing (buffer), &copy, copy.group_count);
 }
 
 int protocol_hello_reply_read (msgpack_slice_t body, protocol_hello_reply_t *hello,
                                uint32_t *groups, uint32_t groups_max)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
-    uint32_t elements = msgpack_cursor_array (&cursor);
-    if (elements < 8) {
-        return DT_ERR_MALFORMED;
-    }
     protocol_hello_reply_t found = {.groups = groups};
-    found.version = msgpack_cursor_uint (&cursor);
-    found.features = msgpack_cursor_uint (&cursor);
-    found.cluster_id = msgpack_cursor_uint (&cursor);
-    found.node_id = msgpack_cursor_uint (&cursor);
-    found.client_id = msgpack_cursor_uint (&cursor);
-    s_read_limits (&cursor, &found.limits);
-    s_read_groups (&cursor, &found, groups_max);
-    found.server_version = msgpack_cursor_bytes (&cursor);
-    int rc = s_finish (&cursor, elements - 8);
+    int rc = s_reply (MSGPACK_READING (body.data, body.bytes), &found, groups_max);
     if (rc == 0) {
         *hello = found;
     }

@@ -8,6 +8,7 @@
 #include "dtkv/core/modules/topics/dtkv_message.h"
 #include "raft/session/dtkv_helpers.h"
 #include "raft/session/dtkv_result.h"
+#include "transport/protocol/msgpack_codec.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum {
@@ -114,6 +115,29 @@ int dtkv_schedule_init (dtkv_schedule_t *self, msgpack_slice_t text, msgpack_sli
     return dtkv_cron_parse (&self->cron, text, why);
 }
 
+static void s_time (msgpack_codec_t codec, int64_t *time_s)
+{
+    msgpack_codec_u64 (codec, (uint64_t *) time_s);
+    msgpack_codec_require (codec, (uint64_t) *time_s <= TIME_S_MAX);
+}
+
+static int s_schedule (msgpack_codec_t codec, dtkv_schedule_t *self)
+{
+    msgpack_codec_require (codec, msgpack_codec_enter (codec, 7, 0) == 0);
+    msgpack_codec_bin (codec, &self->text);
+    msgpack_codec_bin (codec, &self->zone_name);
+    s_time (codec, &self->after_s);
+    s_time (codec, &self->left_s);
+    s_time (codec, &self->gap_from_s);
+    s_time (codec, &self->gap_to_s);
+    if (codec.in) {
+        dtkv_zone_read (&self->zone, codec.in);
+    } else {
+        dtkv_zone_write (&self->zone, codec.out);
+    }
+    return msgpack_codec_finish (codec, 0);
+}
+
 bool dtkv_schedule_read (dtkv_schedule_t *self, const dtkv_node_t *timer)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (dtkv_node_value (timer), timer->value_bytes);
@@ -121,17 +145,8 @@ bool dtkv_schedule_read (dtkv_schedule_t *self, const dtkv_node_t *timer)
     if (cursor.rc != 0 || stored.bytes > DTKV_SCHEDULE_BYTES_MAX) {
         return false;
     }
-    cursor = dtkv_cursor_of (stored.data, stored.bytes);
-    dtkv_require_array (&cursor, 7);
-    self->text = msgpack_cursor_bytes (&cursor);
-    self->zone_name = msgpack_cursor_bytes (&cursor);
-    self->after_s = (int64_t) msgpack_cursor_uint_max (&cursor, TIME_S_MAX);
-    self->left_s = (int64_t) msgpack_cursor_uint_max (&cursor, TIME_S_MAX);
-    self->gap_from_s = (int64_t) msgpack_cursor_uint_max (&cursor, TIME_S_MAX);
-    self->gap_to_s = (int64_t) msgpack_cursor_uint_max (&cursor, TIME_S_MAX);
-    dtkv_zone_read (&self->zone, &cursor);
-    return msgpack_cursor_finished (&cursor) && self->zone_name.bytes > 0 &&
-           self->zone_name.bytes <= DTKV_ZONE_NAME_BYTES_MAX &&
+    return s_schedule (MSGPACK_READING (stored.data, stored.bytes), self) == 0 &&
+           self->zone_name.bytes > 0 && self->zone_name.bytes <= DTKV_ZONE_NAME_BYTES_MAX &&
            (self->zone.count > 0 || !dtkv_zone_is_utc (self->zone_name)) &&
            dtkv_cron_parse (&self->cron, self->text, NULL) == 0;
 }
@@ -140,14 +155,7 @@ void dtkv_schedule_write (const dtkv_schedule_t *self, dt_buffer_t *out)
 {
     const size_t start = out->bytes;
     dt_buffer_t stored = {0};
-    msgpack_write_array (&stored, 7);
-    msgpack_write_bin (&stored, self->text.data, (uint32_t) self->text.bytes);
-    msgpack_write_bin (&stored, self->zone_name.data, (uint32_t) self->zone_name.bytes);
-    msgpack_write_uint (&stored, (uint64_t) self->after_s);
-    msgpack_write_uint (&stored, (uint64_t) self->left_s);
-    msgpack_write_uint (&stored, (uint64_t) self->gap_from_s);
-    msgpack_write_uint (&stored, (uint64_t) self->gap_to_s);
-    dtkv_zone_write (&self->zone, &stored);
+    (void) s_schedule (msgpack_writing (&stored), (dtkv_schedule_t *) self);
     msgpack_write_bin (out, stored.data, (uint32_t) stored.bytes);
     dt_buffer_deinit (&stored);
     dt_assert (out->bytes - start <= DTKV_SCHEDULE_BYTES_MAX);
