@@ -29,10 +29,10 @@ macro (dt_need name module)
     endif ()
 endmacro ()
 
-# dt_need_plain (NAME library header): for a library without a file for pkg-config. Set DT_NAME_LIBRARY and
-# DT_NAME_INCLUDE, or give up.
+# dt_need_plain (NAME library header [preferred_file]): for a library that is not found through pkg-config. Set
+# DT_NAME_LIBRARY and DT_NAME_INCLUDE, or give up.
 macro (dt_need_plain name library header)
-    find_library (DT_${name}_LIBRARY ${library})
+    find_library (DT_${name}_LIBRARY NAMES ${ARGN} ${library})
     find_path (DT_${name}_INCLUDE ${header})
     if (NOT DT_${name}_LIBRARY OR NOT DT_${name}_INCLUDE)
         dt_give_up (lib${library})

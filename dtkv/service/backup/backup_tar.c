@@ -1,5 +1,7 @@
 #include "dtkv/service/backup/backup_tar.h"
 
+#include <archive.h>
+#include <archive_entry.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,14 +10,14 @@
 #include <tar.h>
 #include <unistd.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/service/backup/backup_log.h"
 
 enum { BLOCK_BYTES = BACKUP_TAR_BLOCK_BYTES, PIECE_BYTES = 256 * 1024 };
 
-// Types of members that tar.h lacks.
-enum { GNU_LONG_NAME = 'L', GNU_LONG_LINK = 'K', GNU_SPARSE = 'S', PAX_RECORDS = 'x' };
+// --- writing -------------------------------------------------------------------------------------
 
 // [POSIX pax, ustar Interchange Format]
 typedef struct {
@@ -51,31 +53,6 @@ static void s_put_number (char *field, size_t bytes, uint64_t number)
         }
     }
 }
-
-static uint64_t s_number (const char *field, size_t bytes)
-{
-    const bool is_binary = (uint8_t) field[0] == 0x80;
-    uint64_t number = 0;
-    for (size_t i = is_binary; i < bytes; i++) {
-        if (is_binary) {
-            number = number << 8 | (uint8_t) field[i];
-        } else if (field[i] >= '0' && field[i] <= '7') {
-            number = number << 3 | (uint64_t) (field[i] - '0');
-        }
-    }
-    return number;
-}
-
-bool backup_tar_is_start (const uint8_t *data, size_t bytes)
-{
-    const s_header_t *header = (const s_header_t *) data;
-    return bytes >= BLOCK_BYTES &&
-           (memcmp (header->magic, TMAGIC, strlen (TMAGIC)) == 0 ||
-            memcmp (header->magic, s_zeros, TMAGLEN) == 0) && // The v7 format has none.
-           s_number (header->checksum, sizeof header->checksum) == s_checksum (*header);
-}
-
-// --- writing -------------------------------------------------------------------------------------
 
 typedef struct {
     backup_dir_t dir;
@@ -167,135 +144,101 @@ int backup_tar_write_log (const char *directory, uint64_t first, uint64_t last, 
 
 // --- reading -------------------------------------------------------------------------------------
 
-// What extended headers say about the member that follows them.
-typedef struct {
-    backup_name_t name;
-    uint64_t bytes; // 0: as in its own header.
-    bool has_name, is_sparse;
-} s_member_t;
+static const char s_incomplete[] = "the tar stream ends too early, so it is incomplete";
+static const char s_foreign[] = "this cannot be read as a tar stream; if it is compressed or in "
+                                "another format, decompress or unpack it first";
+
+static struct archive *s_new_reader (void)
+{
+    struct archive *archive = archive_read_new ();
+    dt_assert (archive);
+    archive_read_support_format_tar (archive);
+    return archive;
+}
+
+bool backup_tar_is_start (const uint8_t *data, size_t bytes)
+{
+    struct archive *archive = s_new_reader ();
+    const bool is_start = // libarchive takes zeros for an empty archive.
+        bytes > 0 && data[0] && archive_read_open_memory (archive, data, bytes) == ARCHIVE_OK;
+    archive_read_free (archive);
+    return is_start;
+}
 
 typedef struct {
     const backup_tar_reader_t *reader;
     backup_why_t *why;
-    s_member_t next;
+    struct archive *archive;
+    int rc;                    // Of the last call of reader->read.
+    int64_t bytes, data_bytes; // So far, with and without the zeros at the end.
     bool has_manifest;
-    uint8_t piece[PIECE_BYTES + 1];
+    uint8_t piece[PIECE_BYTES];
 } s_reading_t;
 
-static int s_read (s_reading_t *self, void *data, size_t bytes)
+static la_ssize_t s_on_input (struct archive *, void *context, const void **data_p)
 {
-    size_t got = bytes;
-    const int rc = self->reader->read (self->reader->context, data, &got);
-    return rc || got == bytes ? rc
-                              : backup_why (self->why, DT_ERR_CORRUPT,
-                                            "the tar stream ends too early, so it is incomplete");
-}
-
-static int s_refuse (const s_reading_t *self, const char *what)
-{
-    return backup_why (self->why, DT_ERR_CORRUPT,
-                       "the tar stream has %s; unpack it with tar, and give the directory", what);
-}
-
-static void s_set_name (s_member_t *member, const char *path)
-{
-    const char *slash = strrchr (path, '/');
-    member->name = backup_name_parse (slash ? slash + 1 : path);
-    member->has_name = true;
-}
-
-// A record is "LENGTH KEY=VALUE\n", and its length includes all of that. A zero follows the last one.
-static bool s_parse_records (s_member_t *member, char *at, size_t left)
-{
-    while (left > 0) {
-        char *key;
-        const size_t bytes = strtoul (at, &key, 10);
-        if (bytes > left || at + bytes <= key || at[bytes - 1] != '\n') {
-            return false;
-        }
-        at[bytes - 1] = 0;
-        char *value = key;
-        (void) strsep (&value, "=");
-        if (value && (strcmp (key, " path") == 0 || strcmp (key, " GNU.sparse.name") == 0)) {
-            s_set_name (member, value);
-        } else if (value && strcmp (key, " size") == 0) {
-            member->bytes = strtoull (value, NULL, 10);
-        }
-        member->is_sparse |= strstr (key, "GNU.sparse.") != NULL;
-        at += bytes;
-        left -= bytes;
+    s_reading_t *self = context;
+    size_t bytes = PIECE_BYTES;
+    self->rc =
+        self->rc ? self->rc : self->reader->read (self->reader->context, self->piece, &bytes);
+    if (self->rc) {
+        return ARCHIVE_FATAL;
     }
-    return true;
+    size_t used = bytes;
+    while (used > 0 && self->piece[used - 1] == 0) {
+        used--;
+    }
+    self->data_bytes = used > 0 ? self->bytes + (int64_t) used : self->data_bytes;
+    self->bytes += (int64_t) bytes;
+    *data_p = self->piece;
+    return (la_ssize_t) bytes;
 }
 
-// The last piece stays in `piece`, followed by a zero.
-static int s_read_content (s_reading_t *self, uint64_t left, bool is_wanted)
+static int s_refuse (const s_reading_t *self, const char *why)
 {
-    int rc = 0;
-    while (rc == 0 && left > 0) {
-        const size_t bytes = left < PIECE_BYTES ? left : PIECE_BYTES;
-        rc = s_read (self, self->piece, bytes + s_padding (bytes));
-        rc =
-            rc || !is_wanted ? rc : self->reader->write (self->reader->context, self->piece, bytes);
-        self->piece[bytes] = 0;
-        left -= bytes;
-    }
-    return rc;
+    return self->rc ? self->rc : backup_why (self->why, DT_ERR_CORRUPT, "%s", why);
 }
 
-static int s_read_extension (s_reading_t *self, char type, uint64_t bytes)
+static int s_read_member (s_reading_t *self, struct archive_entry *entry)
 {
-    char *text = (char *) self->piece;
-    const int rc = s_read_content (self, bytes, false);
-    if (rc == 0 && type == GNU_LONG_NAME) {
-        s_set_name (&self->next, text);
-    } else if (rc == 0 && type == PAX_RECORDS &&
-               (bytes > PIECE_BYTES || !s_parse_records (&self->next, text, bytes))) {
-        return s_refuse (self, "an extended header that cannot be read");
+    const char *path = archive_entry_pathname (entry);
+    const backup_name_t name = backup_name_parse (path ? basename (path) : "");
+    if (name.kind == BACKUP_NAME_OTHER || archive_entry_hardlink (entry)) {
+        return 0;
     }
-    return rc;
+    if (archive_entry_filetype (entry) == AE_IFLNK || archive_entry_sparse_count (entry) > 0) {
+        return s_refuse (self, "the tar stream has a symbolic link or a sparse file; unpack it "
+                               "with tar, and give the directory");
+    }
+    if (archive_entry_filetype (entry) != AE_IFREG) {
+        return 0;
+    }
+    self->has_manifest |= name.kind == BACKUP_NAME_MANIFEST;
+    int rc = self->reader->begin (self->reader->context, &name), state = ARCHIVE_OK;
+    while (rc == 0 && state == ARCHIVE_OK) {
+        const void *data;
+        size_t bytes;
+        state = archive_read_data_block (self->archive, &data, &bytes, &(la_int64_t){0});
+        rc = state == ARCHIVE_OK ? self->reader->write (self->reader->context, data, bytes) : 0;
+    }
+    return rc || state == ARCHIVE_EOF ? rc : s_refuse (self, s_incomplete);
 }
 
-static int s_read_member (s_reading_t *self, const s_header_t *header)
-{
-    const char type = header->type;
-    const uint64_t bytes = s_number (header->size, sizeof header->size);
-    if (type == PAX_RECORDS || type == GNU_LONG_NAME || type == GNU_LONG_LINK) {
-        return s_read_extension (self, type, bytes);
-    }
-    s_member_t member = self->next;
-    self->next = (s_member_t){0};
-    if (!member.has_name) {
-        char path[sizeof header->name + 1] = "";
-        s_set_name (&member, memcpy (path, header->name, sizeof header->name));
-    }
-    const bool is_ours = member.name.kind != BACKUP_NAME_OTHER;
-    if (is_ours && (member.is_sparse || type == GNU_SPARSE || type == SYMTYPE)) {
-        return s_refuse (self, type == SYMTYPE ? "a symbolic link" : "a sparse file");
-    }
-    const bool is_wanted = is_ours && (type == REGTYPE || type == AREGTYPE || type == CONTTYPE);
-    self->has_manifest |= is_wanted && member.name.kind == BACKUP_NAME_MANIFEST;
-    const int rc = is_wanted ? self->reader->begin (self->reader->context, &member.name) : 0;
-    return rc || type == DIRTYPE
-               ? rc
-               : s_read_content (self, member.bytes ? member.bytes : bytes, is_wanted);
-}
-
-// After the first block of zeros. Other writers pad the archive with more of them.
+// libarchive accepts a stream that stops after any file, and ignores what follows the end.
 static int s_read_end (s_reading_t *self)
 {
-    size_t got = BLOCK_BYTES;
-    int rc = self->has_manifest
-                 ? s_read (self, self->piece, got)
-                 : backup_why (self->why, DT_ERR_CORRUPT,
-                               "the tar stream has no " BACKUP_MANIFEST_NAME
-                               ", so it is not a backup; if it contains one, unpack it first");
-    while (rc == 0 && got > 0) {
-        rc = memcmp (self->piece, s_zeros, got) == 0
-                 ? self->reader->read (self->reader->context, self->piece, &got)
-                 : backup_why (self->why, DT_ERR_CORRUPT, "other data follows the tar stream");
+    const int64_t end = archive_read_header_position (self->archive);
+    const void *rest;
+    while (self->data_bytes <= end && s_on_input (NULL, self, &rest) > 0) {
     }
-    return rc;
+    if (self->rc || self->bytes < end + (int64_t) sizeof s_zeros) {
+        return s_refuse (self, s_incomplete);
+    }
+    if (!self->has_manifest) {
+        return s_refuse (self, "the tar stream has no " BACKUP_MANIFEST_NAME
+                               ", so it is not a backup; if it contains one, unpack it first");
+    }
+    return self->data_bytes > end ? s_refuse (self, "other data follows the tar stream") : 0;
 }
 
 int backup_tar_read (const backup_tar_reader_t *reader, backup_why_t *why)
@@ -303,17 +246,21 @@ int backup_tar_read (const backup_tar_reader_t *reader, backup_why_t *why)
     s_reading_t *self = dt_zalloc (1, sizeof *self);
     self->reader = reader;
     self->why = why;
-    s_header_t header;
-    int rc = s_read (self, &header, sizeof header);
-    while (rc == 0 && memcmp (&header, s_zeros, sizeof header) != 0) {
-        rc = backup_tar_is_start ((const uint8_t *) &header, sizeof header)
-                 ? s_read_member (self, &header)
-                 : backup_why (why, DT_ERR_CORRUPT,
-                               "this cannot be read as a tar stream; if it is compressed or in "
-                               "another format, decompress or unpack it first");
-        rc = rc ? rc : s_read (self, &header, sizeof header);
+    self->archive = s_new_reader ();
+    int rc = 0;
+    if (archive_read_open (self->archive, self, NULL, s_on_input, NULL) != ARCHIVE_OK) {
+        rc = s_refuse (self, self->bytes < BLOCK_BYTES ? s_incomplete : s_foreign);
     }
-    rc = rc ? rc : s_read_end (self);
+    for (int state = ARCHIVE_OK; rc == 0 && state != ARCHIVE_EOF;) {
+        struct archive_entry *entry;
+        state = archive_read_next_header (self->archive, &entry);
+        // It warns of a name that the locale cannot show. A backup has no such names.
+        rc = state == ARCHIVE_OK || state == ARCHIVE_WARN ? s_read_member (self, entry)
+             : state == ARCHIVE_EOF                       ? s_read_end (self)
+             : state == ARCHIVE_RETRY                     ? s_refuse (self, s_foreign)
+                                                          : s_refuse (self, s_incomplete);
+    }
+    archive_read_free (self->archive);
     free (self);
     return rc;
 }

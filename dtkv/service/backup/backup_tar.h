@@ -1,8 +1,8 @@
 // backup_tar - the files of a backup directory as one tar stream (docs/design/backups.md).
 //
 // The writer puts the manifest last, and nothing after the two blocks that end the archive. The reader
-// needs both, so a stream that lacks even its last byte is refused. It also takes the v7, ustar, GNU
-// and pax formats. It ignores paths, owners and hard links, and passes on only the names that a backup has.
+// needs both, so a stream that lacks even its last byte is refused. Through libarchive, it takes all
+// formats of tar. It ignores paths, owners and hard links, and passes on only the names that a backup has.
 
 #ifndef BACKUP_TAR_H
 #define BACKUP_TAR_H
