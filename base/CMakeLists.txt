@@ -18,8 +18,12 @@ dt_library (dt_base_posix
     LINK dt_base)
 target_link_libraries (dt_base_posix PRIVATE Threads::Threads) # for the queue of log lines, and dt_heap_grow
 
-# The engine does not depend on libsodium. Without it, `dt_need` leaves this file, so this comes last.
+# Not every product needs these libraries. Without one, `dt_need` leaves this file, so they come last.
 if (NOT DT_ENGINE_ONLY)
     dt_need (SODIUM libsodium)
     dt_library (dt_base64 SOURCES dt_base64.c LINK dt_base PkgConfig::SODIUM)
+endif ()
+if (NOT DT_ENGINE_ONLY AND NOT DT_CLIENT_ONLY)
+    dt_need (URIPARSER liburiparser)
+    dt_library (dt_url SOURCES dt_url.c LINK dt_base PkgConfig::URIPARSER)
 endif ()

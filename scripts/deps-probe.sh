@@ -58,9 +58,11 @@ libsodium-dev           library libsodium sodium.h
 libyaml-dev             library yaml-0.1 yaml.h
 libpcre2-dev            library libpcre2-8 pcre2.h
 libsimdjson-dev         library simdjson simdjson.h
+liburiparser-dev        library liburiparser uriparser/Uri.h
 nlohmann-json3-dev      library nlohmann_json nlohmann/json.hpp
 libmsgpack-dev          header  msgpack.h
 libhttp-parser-dev      header  http_parser.h
+libarchive-dev          header  archive.h
 libjq-dev               header  jq.h
 libkainjow-mustache-dev header  kainjow/mustache.hpp mustache.hpp
 TABLE

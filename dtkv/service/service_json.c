@@ -7,6 +7,7 @@
 
 #include "base/dt_base64.h"
 #include "base/dt_quantity.h"
+#include "base/dt_url.h"
 #include "transport/protocol/protocol_name.h"
 
 const char *const service_json_encodings[] = {"text", "base64", "hex", NULL};
@@ -264,12 +265,12 @@ bool service_json_names (dt_buffer_t *path, const json_t *list)
     return is_valid;
 }
 
-// Decode so many bytes of a text in which `escape` precedes two digits, and write `slash` for each slash.
-static bool s_decode (dt_buffer_t *out, const char *text, size_t bytes, char escape, char slash)
+// The inner escapes of SERVICE_PATH_ENCODED: a tilde and two digits stand for a byte.
+static bool s_decode_tildes (dt_buffer_t *out, const char *text, size_t bytes)
 {
     for (size_t i = 0; i < bytes; i++) {
-        if (text[i] != escape) {
-            dt_buffer_append (out, text[i] == '/' ? &slash : text + i, 1);
+        if (text[i] != '~') {
+            dt_buffer_append (out, text + i, 1);
         } else if (bytes - i > 2 && s_unhex (out, text + i + 1, 2)) {
             i += 2;
         } else {
@@ -281,7 +282,7 @@ static bool s_decode (dt_buffer_t *out, const char *text, size_t bytes, char esc
 
 bool service_path_decode (dt_buffer_t *out, const char *text)
 {
-    return s_decode (out, text, strlen (text), '%', '/');
+    return dt_url_decode (out, text, strlen (text), '/');
 }
 
 // A name that has not been escaped would lead to a twin of the key that the libraries use.
@@ -291,12 +292,12 @@ static bool s_decode_path (dt_buffer_t *path, const char *text, size_t bytes)
     size_t marks = 0, strays = 0;
     bool is_valid = true;
     for (const char *mark; (mark = memmem (text, bytes, SERVICE_PATH_STRAY, mark_bytes)); marks++) {
-        is_valid &= s_decode (path, text, (size_t) (mark - text), '%', '.');
+        is_valid &= dt_url_decode (path, text, (size_t) (mark - text), '.');
         dt_buffer_append (path, "%", 1);
         bytes -= (size_t) (mark - text) + mark_bytes;
         text = mark + mark_bytes;
     }
-    is_valid &= s_decode (path, text, bytes, '%', '.');
+    is_valid &= dt_url_decode (path, text, bytes, '.');
     for (size_t at = start; at < path->bytes; at++) {
         strays += protocol_name_is_stray (path->data, path->bytes, at);
     }
@@ -322,8 +323,8 @@ bool service_path_read (dt_buffer_t *path, const char *text, bool *directory)
     }
     const size_t own = strcspn (text, "/"); // A queue's name may follow in the usual form.
     dt_buffer_t once = {0};
-    const bool is_valid = s_decode (&once, text + mark, own - mark, '%', '.') && once.bytes > 0 &&
-                          s_decode (path, (const char *) once.data, once.bytes, '~', '/') &&
+    const bool is_valid = dt_url_decode (&once, text + mark, own - mark, '.') && once.bytes > 0 &&
+                          s_decode_tildes (path, (const char *) once.data, once.bytes) &&
                           s_decode_path (path, text + own, end - own);
     dt_buffer_deinit (&once);
     return is_valid;

@@ -1,24 +1,18 @@
 #include "dtkv/etcd/rpc/etcd_query.h"
 
-#include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
+
+#include "base/dt_url.h"
 
 // Whether the escaped text from `at` to `end` spells `wanted`.
 static bool s_spells (const char *at, const char *end, const char *wanted)
 {
-    for (; at < end && *wanted; wanted++) {
-        long letter = (unsigned char) *at++;
-        if (letter == '%' && end - at >= 2 && isxdigit ((unsigned char) at[0]) &&
-            isxdigit ((unsigned char) at[1])) {
-            letter = strtol ((const char[]){at[0], at[1], 0}, NULL, 16);
-            at += 2;
-        }
-        if (letter != (unsigned char) *wanted) {
-            return false;
-        }
-    }
-    return at == end && !*wanted;
+    dt_buffer_t text = {0};
+    const bool spells = dt_url_decode (&text, at, (size_t) (end - at), '/') &&
+                        text.bytes == strlen (wanted) &&
+                        memcmp (text.data, wanted, text.bytes) == 0;
+    dt_buffer_deinit (&text);
+    return spells;
 }
 
 bool etcd_query_has (const char *query, const char *name, const char *value)

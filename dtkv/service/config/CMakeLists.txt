@@ -10,7 +10,7 @@ dt_library (dt_config
             config_keys.c config_properties.c config_reader.c config_scalar.c config_toml_read.c
             config_toml_write.c config_value.c config_yaml_read.c config_yaml_write.c
             config_decimal.c config_repeats.c config_schema.c config_schema_rules.c config_secrets.c
-    LINK dt_protocol dt_base64 dt_base PkgConfig::YAML PkgConfig::PCRE2 PkgConfig::NLOHMANN)
+    LINK dt_protocol dt_base64 dt_url dt_base PkgConfig::YAML PkgConfig::PCRE2 PkgConfig::NLOHMANN)
 
 # The programs must run on systems whose C++ library is older than the compiler's, so they contain their own. It is
 # hidden from libzmq, which loads the system's. The sanitizers need the shared one.

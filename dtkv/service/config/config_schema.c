@@ -1,6 +1,7 @@
 #include "dtkv/service/config/config_schema.h"
 
 #include "base/dt_assert.h"
+#include "base/dt_url.h"
 #include "dtkv/service/config/config_decimal.h"
 #include "dtkv/service/config/config_schema_private.h"
 
@@ -77,20 +78,21 @@ static int s_examine_format (config_checker_t *self, const config_value_t *rule)
 static const config_value_t *s_follow (const config_value_t *part, const char *at,
                                        dt_buffer_t *name)
 {
+    dt_buffer_t escaped = {0};
     while (*at == '/') {
-        dt_buffer_clear (name);
+        dt_buffer_clear (&escaped);
         for (at++; *at && *at != '/'; at++) {
             char byte = *at;
-            if (byte == '%' && config_digit (at[1]) < 16 && config_digit (at[2]) < 16) {
-                byte = (char) (config_digit (at[1]) << 4 | config_digit (at[2]));
-                at += 2;
-            } else if (byte == '~' && config_is_in (at[1], "01")) {
+            if (byte == '~' && config_is_in (at[1], "01")) {
                 byte = *++at == '0' ? '~' : '/';
             }
-            dt_buffer_append (name, &byte, 1);
+            dt_buffer_append (&escaped, &byte, 1);
         }
+        dt_buffer_clear (name);
+        (void) dt_url_decode (name, (const char *) escaped.data, escaped.bytes, '/');
         part = config_value_find (part, name->data, name->bytes);
     }
+    dt_buffer_deinit (&escaped);
     return *at ? NULL : part;
 }
 
