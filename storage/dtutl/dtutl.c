@@ -61,9 +61,9 @@ static const char s_help[] =
     " 10  the directory is in use: stop the node first\n"
     "\n"
     "examples\n"
-    "  dtutl verify all --data-dir /var/lib/dongting\n"
-    "  dtutl dump hard-state --data-dir /var/lib/dongting -o json\n"
-    "  dtutl dump log --data-dir /var/lib/dongting --group 1 --from 1000 --to 1010\n";
+    "  dtutl verify all --data-dir /var/lib/dongting/node\n"
+    "  dtutl dump hard-state --data-dir /var/lib/dongting/node -o json\n"
+    "  dtutl dump log --data-dir /var/lib/dongting/node --group 1 --from 1000 --to 1010\n";
 
 // --- command line --------------------------------------------------------------------------------
 

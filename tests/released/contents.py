@@ -162,7 +162,7 @@ class Contents:
         """Write below a directory in every way there is."""
         # This comes first, and gives SMALL segments their full length. Bulk writes can crash 0.1.0 until then.
         self.write("put", "-p", f"{name}.large", "-", stdin=b"0123456789abcdef" * 12000)
-        self.write("import", os.path.join(release.SOURCE, "docs/adr"), "--to", f"{name}.import")
+        self.write("import", os.path.join(release.SOURCE, "actors"), "--to", f"{name}.import")
         self.write("--group", "5", "put", "-p", f"{name}.k", "five")
         self.write("put", f"{name}.binary", "-", stdin=bytes(range(256)))
         self.write("put", f"{name}.empty", "")
