@@ -5,7 +5,7 @@ install (DIRECTORY docs demos COMPONENT docs DESTINATION ${CMAKE_INSTALL_DOCDIR}
     FILES_MATCHING PATTERN "*.md" PATTERN "*.png" PATTERN "*.[ch]" PATTERN "*.py" PATTERN "*.go" PATTERN "*.java")
 file (GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} base/*.md actors/*.md storage/*.md transport/*.md raft/*.md dtkv/*.md monitoring/*
       scripts/*.md tests/*.md tests/*.pml dtkv/client/dt_*.h dtkv/client/example.c dtkv/client/js/index.d.ts raft/machine/dt_machine*.h
-      raft/engine/dt_*.h dtkv/server/console/page/openapi.yaml)
+      raft/engine/dt_*.h dtkv/client/java/examples/*.java dtkv/server/console/page/openapi.yaml)
 list (FILTER pages EXCLUDE REGEX node_modules)
 foreach (page IN LISTS pages)
     cmake_path (GET page PARENT_PATH folder)

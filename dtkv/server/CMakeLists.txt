@@ -1,3 +1,6 @@
+if (NOT TARGET dt_node_objects OR NOT TARGET dt_backup) # Their folders have said which library is missing.
+    return ()
+endif ()
 dt_need (JANSSON jansson)
 dt_need (ZLIB zlib)
 

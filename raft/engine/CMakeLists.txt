@@ -1,3 +1,7 @@
+if (NOT TARGET dt_actors)
+    message (STATUS "dongting: without the actors, there is only the client library: dongting::client")
+    return ()
+endif ()
 include (library.cmake)
 
 # The checker of state machines is static, because it replaces functions of the C library in the program itself.

@@ -288,8 +288,8 @@ int backup_file_peek_at (const char *path, backup_group_t *group)
 static const char s_etcd[] =
     "this is a snapshot of etcd, not of Dongting; to import it, start a cluster "
     "and the gateway dtetcd, and run: dtctl import-etcd FILE --to GATEWAY";
-static const char s_compressed[] = "it is compressed; decompress it first, or give - as the file "
-                                   "and pipe the decompressed data in";
+static const char s_compressed[] = "it is compressed; decompress it first, into a file or into a "
+                                   "pipe that you name with -";
 
 static const struct {
     size_t offset;
