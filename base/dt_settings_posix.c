@@ -136,8 +136,8 @@ int dt_settings_read_file (const dt_settings_t *self, const char *path)
     } else if (dt_text_decode (&decoder, bytes, count, &text) != 0 ||
                dt_text_end (&decoder, &text) != 0) {
         rc = FAIL (self,
-                   "configuration file %s: unknown text encoding; save it as UTF-8, "
-                   "or as UTF-16 with a byte order mark",
+                   "configuration file %s is not a text file, or has an unknown text encoding; "
+                   "save it as UTF-8, or as UTF-16 with a byte order mark",
                    path);
     } else {
         rc = s_read_lines (self, path, &text);
