@@ -380,6 +380,9 @@ static int s_run_late (void *unused)
     return written == 1 ? 127 : 1;
 }
 
+// ThreadSanitizer takes every call of clone for a fork, and fails if the memory is shared.
+extern __typeof__ (clone) plain_clone __asm__ ("__clone");
+
 // Start a program as dash does: until it runs, it has the shell's handlers and memory, and the
 // shell waits. This one takes its time.
 static int s_slow_shell (void *unused)
@@ -388,7 +391,7 @@ static int s_slow_shell (void *unused)
     int status = 0;
     signal (SIGINT, s_forget);
     pid_t child =
-        clone (s_run_late, stack + sizeof stack, CLONE_VM | CLONE_VFORK | SIGCHLD, unused);
+        plain_clone (s_run_late, stack + sizeof stack, CLONE_VM | CLONE_VFORK | SIGCHLD, unused);
     return waitpid (child, &status, 0) == child && WIFSIGNALED (status) ? WTERMSIG (status) : 99;
 }
 
