@@ -29,6 +29,14 @@ const char *__tsan_default_options (void)
     return "ignore_noninstrumented_modules=1";
 }
 
+// One test exits while fibers wait. That check would move their variables to where the search for leaks
+// does not look.
+const char *__asan_default_options (void);
+const char *__asan_default_options (void)
+{
+    return "detect_stack_use_after_return=0";
+}
+
 static char s_place[64];
 
 static int s_unlink (const char *path, const struct stat *status, int kind, struct FTW *where)
