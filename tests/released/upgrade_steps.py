@@ -7,6 +7,7 @@ from pathlib import Path
 
 from lib import check
 
+DOCUMENT_TEST = "dtkv/client/js/test/document.test.js"
 CREATE_IN_TESTS = """\
         given = {**self.settings, **settings}
         dtd = self.workspace.program("dtd", self.build)
@@ -88,6 +89,12 @@ STEPS: dict[str, tuple[tuple[str, str, str], ...]] = {
     ),
     # A group that still has sessions is removed only with --yes.
     "groups": (("tests/clients/cases/subtrees.json", '"rm", "6"]', '"rm", "6", "--yes"]'),),
+    # No program takes this step: the test uses a class that the package does not export.
+    "internals": (
+        (DOCUMENT_TEST, "import { Document }", "import { Document, valueOf }"),
+        (DOCUMENT_TEST, "return document.render();", "return valueOf(document.render());"),
+        (DOCUMENT_TEST, "keys(document.render())", "keys(valueOf(document.render()))"),
+    ),
     # A file in UTF-16 needs a byte order mark.
     "encodings": (
         ("tests/clients/cases/key_files.json", '"utf-16-le"}', '"utf-16"}'),

@@ -79,6 +79,7 @@ CONSTANTS = {
     "max-open": 100000,
     **dict.fromkeys(("fair", "message-key"), END),
     "take count": JOBS,
+    "take_end repeats": 1,
     "dead_settle count": JOBS,
     "dead_settle action": 1,
     "settle action": 2,
