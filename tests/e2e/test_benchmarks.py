@@ -194,7 +194,7 @@ def test_bench_report(workspace):
     check_equal(len(list(pages[1].parent.glob("*.png"))), 2, "charts")
     check_lines(pages[1].read_text(), costs, 13)
     check_lines(pages[1].read_text(), rf"^\| \D[^|]+( \| {NUMBER}){{3}} \|", 7)
-    check_lines(pages[1].read_text(), r"\| Dongting \| [1-9]", 18)
+    check_lines(pages[1].read_text(), r"\| Dongting \| [1-9]", 19)
 
 
 def test_bench_watches(workspace):
