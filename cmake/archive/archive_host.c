@@ -108,9 +108,10 @@ char *setlocale (int category, const char *locale)
 // The host's iconv modules are built for another glibc. An open converter keeps ours loaded.
 static void s_load_utf16 (void)
 {
+    [[maybe_unused]] static iconv_t converters[2];
     const s_loan_t loan = s_lend ("GCONV_PATH", s_charsets);
-    (void) iconv_open ("UTF-8", "UTF-16LE");
-    (void) iconv_open ("UTF-8", "UTF-16BE");
+    converters[0] = iconv_open ("UTF-8", "UTF-16LE");
+    converters[1] = iconv_open ("UTF-8", "UTF-16BE");
     s_end_loan (loan);
 }
 
