@@ -480,6 +480,9 @@ static void s_init (sim_all_t *self, dt_random_t *swarm)
     limits->depth_max = 8U << dt_random_below (swarm, 5);
     limits->batch_items_max = dt_random_chance (swarm, 1, 4) ? limits->batch_items_max : 100;
     limits->sessions_max = cluster->seed % 4 == 0 ? 60 : limits->sessions_max;
+    // Users abandon sessions that last a day. One reply in such a session would fill the tiny space
+    // that the other presets draw, and then no client could write for the rest of the run.
+    limits->session_all_bytes_max = DTKV_LIMITS_DEFAULT.session_all_bytes_max;
     options->store.history_bytes_max = dt_random_between (swarm, 70000, 1000000);
     options->store.history_saved_above = dt_random_chance (swarm, 1, 3);
     options->segment_bytes = SEGMENT_BYTES;
