@@ -237,8 +237,12 @@ def test_an_encrypted_cluster_without_rules_serves_only_its_admin_socket(
     simple.send("GET keys/a")
     writer.send("PUT keys/a", "2")
     check_closed()
-    simple.receive(503)
-    writer.receive(503)
+    for each in (simple, writer):
+        reply = each.codec.loads(each.socket.recv())
+        detail = reply["body"]["detail"]
+        check("dtctl access init" in detail, reply)
+        # The node asks again too, and its time can be up while an attempt has no answer yet.
+        check_equal(reply["status"], 504 if "the last reply was" in detail else 503, detail)
     admin = os.path.join(workspace.path, "admin.key")
     lib.run([*local, "access", "init", admin, "--cluster", cluster_key])
     check_equal(node.ctl("--key", admin, "get", "a").text, "1")
