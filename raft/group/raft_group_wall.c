@@ -8,8 +8,7 @@
 // group with timers for a time of day, followers ask too, and a node that is behind another raises the alarm.
 
 #include "raft/group/raft_group_internal.h"
-#include "transport/protocol/msgpack_cursor.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
 #define MS           INT64_C (1000000)
 #define REPEAT_NS    (10000 * MS)
@@ -17,6 +16,25 @@
 
 // Any other purpose is an answer too.
 typedef enum { PURPOSE_TELL = 0, PURPOSE_ASK = 1 } s_purpose_t;
+
+typedef struct {
+    uint64_t wall_ms, purpose, confirmed_ms, asked_ms;
+} s_message_t;
+
+static void s_ms (msgpack_codec_t codec, uint64_t *ms)
+{
+    msgpack_codec_u64 (codec, ms);
+    msgpack_codec_require (codec, *ms <= INT64_MAX / 4);
+}
+
+static void s_message (msgpack_codec_t codec, s_message_t *self)
+{
+    (void) msgpack_codec_enter (codec, 4, 0);
+    s_ms (codec, &self->wall_ms);
+    msgpack_codec_u64 (codec, &self->purpose);
+    s_ms (codec, &self->confirmed_ms);
+    s_ms (codec, &self->asked_ms);
+}
 
 static int64_t s_passed_ms (const raft_group_t *self)
 {
@@ -33,11 +51,9 @@ static void s_send (raft_group_t *self, raft_node_id_t node_id, s_purpose_t purp
     peer->group_id = self->options.group_id;
     peer->kind = RAFT_MESSAGE_WALL_TIME;
     peer->channel = PEER_CONTROL;
-    msgpack_write_array (&peer->head, 4);
-    msgpack_write_uint (&peer->head, (uint64_t) self->env->wall_ms (self->env));
-    msgpack_write_uint (&peer->head, purpose);
-    msgpack_write_uint (&peer->head, (uint64_t) confirmed_ms);
-    msgpack_write_uint (&peer->head, (uint64_t) asked_ms);
+    s_message (msgpack_writing (&peer->head),
+               &(s_message_t){(uint64_t) self->env->wall_ms (self->env), purpose,
+                              (uint64_t) confirmed_ms, (uint64_t) asked_ms});
     actor_answer (self->actor, self->peers, &peer->message);
 }
 
@@ -156,26 +172,24 @@ static void s_hear (raft_group_t *self, const raft_clock_reading_t *reading, boo
     }
 }
 
-static int64_t s_read_ms (msgpack_cursor_t *cursor)
-{
-    return (int64_t) msgpack_cursor_uint_max (cursor, INT64_MAX / 4);
-}
-
 void raft_group_on_wall_time (raft_group_t *self, peer_message_t *peer)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, peer->data, peer->bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    raft_clock_reading_t reading = {.node_id = peer->node_id, .passed_ms = s_passed_ms (self)};
-    reading.wall_ms = s_read_ms (&cursor);
-    const uint64_t purpose = msgpack_cursor_uint (&cursor);
-    reading.confirmed_ms = s_read_ms (&cursor);
-    const int64_t asked_ms = s_read_ms (&cursor);
-    reading.is_prompt = purpose != PURPOSE_ASK && asked_ms <= reading.passed_ms &&
-                        reading.passed_ms - asked_ms < RAFT_WALL_JUMP_MS;
-    if (elements >= 4 && cursor.rc == 0 && !peer->stranger) {
-        s_hear (self, &reading, purpose != PURPOSE_ASK);
-        if (purpose == PURPOSE_ASK) {
+    const msgpack_codec_t codec = MSGPACK_READING (peer->data, peer->bytes);
+    s_message_t message;
+    s_message (codec, &message);
+    if (codec.in->rc == 0 && !peer->stranger) {
+        const bool is_answer = message.purpose != PURPOSE_ASK;
+        const int64_t asked_ms = (int64_t) message.asked_ms, passed_ms = s_passed_ms (self);
+        const raft_clock_reading_t reading = {
+            .node_id = peer->node_id,
+            .wall_ms = (int64_t) message.wall_ms,
+            .confirmed_ms = (int64_t) message.confirmed_ms,
+            .passed_ms = passed_ms,
+            .is_prompt =
+                is_answer && asked_ms <= passed_ms && passed_ms - asked_ms < RAFT_WALL_JUMP_MS,
+        };
+        s_hear (self, &reading, is_answer);
+        if (!is_answer) {
             s_send (self, peer->node_id, PURPOSE_TELL, asked_ms);
         }
     }

@@ -9,8 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "transport/protocol/msgpack_cursor.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
 enum {
     CHAIN_MAX = 128, // A longer chain is replaced by one file with the whole history.
@@ -155,13 +154,19 @@ static bool s_yield_space (snapshot_history_t *self)
     return true;
 }
 
+static int s_link (msgpack_codec_t codec, s_file_t *file, s_file_t *previous)
+{
+    msgpack_codec_exactly (codec, 3);
+    msgpack_codec_u64 (codec, &file->last);
+    msgpack_codec_u64 (codec, &previous->index);
+    msgpack_codec_u64 (codec, &previous->digest);
+    return msgpack_codec_finish (codec, 0);
+}
+
 static int s_begin_file (snapshot_history_t *self, const s_file_t *previous)
 {
     dt_buffer_t link = {0};
-    msgpack_write_array (&link, 3);
-    msgpack_write_uint (&link, self->fresh.last);
-    msgpack_write_uint (&link, previous->index);
-    msgpack_write_uint (&link, previous->digest);
+    (void) s_link (msgpack_writing (&link), &self->fresh, (s_file_t *) previous);
     const snapshot_meta_t meta = {
         .index = self->fresh.index,
         .term = self->fresh.term,
@@ -257,14 +262,9 @@ static int s_add_older (snapshot_history_t *self, const snapshot_info_t *name, s
         return rc;
     }
     const snapshot_meta_t *meta = snapshot_reader_meta (reader);
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, meta->config, meta->config_bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    const s_file_t file = {info.index, info.term, info.state_digest, msgpack_cursor_uint (&cursor)};
-    s_file_t previous = {0};
-    previous.index = msgpack_cursor_uint (&cursor);
-    previous.digest = msgpack_cursor_uint (&cursor);
-    if (elements != 3 || !msgpack_cursor_finished (&cursor) || previous.index >= file.index) {
+    s_file_t file = {info.index, info.term, info.state_digest, 0}, previous = {0};
+    if (s_link (MSGPACK_READING (meta->config, meta->config_bytes), &file, &previous) != 0 ||
+        previous.index >= file.index) {
         rc = DT_ERR_CORRUPT;
     } else if (file.digest != wanted->digest) {
         rc = DT_ERR_FOREIGN; // It describes how another state came about.

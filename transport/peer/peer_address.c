@@ -4,7 +4,6 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
-#include "transport/protocol/msgpack_codec.h"
 #include "transport/protocol/protocol_endpoint.h"
 
 enum {
@@ -150,7 +149,7 @@ static void s_endpoint (msgpack_codec_t codec, char *endpoint)
     }
 }
 
-static void s_address (msgpack_codec_t codec, peer_address_t *self)
+void peer_address_codec (msgpack_codec_t codec, peer_address_t *self)
 {
     const uint32_t rest = msgpack_codec_enter (codec, ADDRESS_ELEMENTS, 0);
     s_endpoint (codec, self->peer);
@@ -158,24 +157,14 @@ static void s_address (msgpack_codec_t codec, peer_address_t *self)
     msgpack_codec_skip (codec, rest, SKIP_DEPTH);
 }
 
-void peer_address_write (const peer_address_t *self, dt_buffer_t *out)
-{
-    s_address (msgpack_writing (out), (peer_address_t *) self);
-}
-
-void peer_address_read (peer_address_t *self, msgpack_cursor_t *cursor)
-{
-    s_address ((msgpack_codec_t){.in = cursor}, self);
-}
-
-static void s_announcement (msgpack_codec_t codec, peer_announcement_t *self)
+void peer_announcement_codec (msgpack_codec_t codec, peer_announcement_t *self)
 {
     const uint32_t rest = msgpack_codec_enter (codec, ANNOUNCEMENT_ELEMENTS, 0);
     msgpack_codec_u32 (codec, &self->node_id);
     msgpack_codec_u64 (codec, &self->directory_id);
     msgpack_codec_u64 (codec, &self->serial);
     msgpack_codec_require (codec, self->node_id != 0 && self->serial <= INT64_MAX);
-    s_address (codec, &self->address);
+    peer_address_codec (codec, &self->address);
     msgpack_codec_bool (codec, &self->is_advertised[PEER_FOR_NODES]);
     msgpack_codec_bool (codec, &self->is_advertised[PEER_FOR_CLIENTS]);
     msgpack_codec_count (codec, &self->left_count, PEER_LEFT_MAX);
@@ -187,13 +176,13 @@ static void s_announcement (msgpack_codec_t codec, peer_announcement_t *self)
 
 void peer_announcement_write (const peer_announcement_t *self, dt_buffer_t *out)
 {
-    s_announcement (msgpack_writing (out), (peer_announcement_t *) self);
+    peer_announcement_codec (msgpack_writing (out), (peer_announcement_t *) self);
 }
 
 void peer_announcement_read (peer_announcement_t *self, msgpack_cursor_t *cursor)
 {
     *self = (peer_announcement_t){0};
-    s_announcement ((msgpack_codec_t){.in = cursor}, self);
+    peer_announcement_codec ((msgpack_codec_t){.in = cursor}, self);
 }
 
 static void s_whereabouts (msgpack_codec_t codec, peer_whereabouts_t *self)
@@ -206,8 +195,8 @@ static void s_whereabouts (msgpack_codec_t codec, peer_whereabouts_t *self)
     }
     msgpack_codec_skip (codec, more_offers, SKIP_DEPTH);
     msgpack_codec_u64 (codec, &self->reach.boot_id);
-    s_address (codec, &self->reach.reached);
-    s_address (codec, &self->reach.failed);
+    peer_address_codec (codec, &self->reach.reached);
+    peer_address_codec (codec, &self->reach.failed);
     msgpack_codec_skip (codec, rest, SKIP_DEPTH);
 }
 

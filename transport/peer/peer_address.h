@@ -16,7 +16,7 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
-#include "transport/protocol/msgpack_cursor.h"
+#include "transport/protocol/msgpack_codec.h"
 
 enum {
     PEER_ADDRESS_BYTES = 96, // Of an endpoint, with its NUL.
@@ -82,8 +82,8 @@ void peer_announcement_move (peer_announcement_t *self, peer_purpose_t purpose,
 bool peer_announcement_equals (const peer_announcement_t *self, const peer_announcement_t *other);
 
 // The readers fail the cursor if the bytes are malformed, or if nobody could connect to an endpoint.
-void peer_address_write (const peer_address_t *self, dt_buffer_t *out);
-void peer_address_read (peer_address_t *self, msgpack_cursor_t *cursor);
+void peer_address_codec (msgpack_codec_t codec, peer_address_t *self);
+void peer_announcement_codec (msgpack_codec_t codec, peer_announcement_t *self);
 void peer_announcement_write (const peer_announcement_t *self, dt_buffer_t *out);
 void peer_announcement_read (peer_announcement_t *self, msgpack_cursor_t *cursor);
 void peer_whereabouts_write (const peer_whereabouts_t *self, dt_buffer_t *out);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "transport/protocol/msgpack_writer.h"
 
 enum { OWN_ELEMENTS = 6 };
 
@@ -193,27 +192,27 @@ peer_address_t peer_own_guess (const peer_own_t *self)
     return peer_address_of (s_either (settings->listening.peer, address->peer), address->service);
 }
 
+static void s_own (msgpack_codec_t codec, peer_own_t *self, uint32_t *route)
+{
+    msgpack_codec_exactly (codec, OWN_ELEMENTS);
+    peer_announcement_codec (codec, &self->announcement);
+    peer_address_codec (codec, &self->settings.advertised);
+    peer_address_codec (codec, &self->settings.named);
+    peer_address_codec (codec, &self->settings.listening);
+    msgpack_codec_u32 (codec, route);
+    msgpack_codec_require (codec, *route <= PEER_ROUTE_PROXIED);
+    msgpack_codec_bool (codec, &self->has_listened);
+}
+
 void peer_own_write (const peer_own_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, OWN_ELEMENTS);
-    peer_announcement_write (&self->announcement, out);
-    peer_address_write (&self->settings.advertised, out);
-    peer_address_write (&self->settings.named, out);
-    peer_address_write (&self->settings.listening, out);
-    msgpack_write_uint (out, self->route);
-    msgpack_write_bool (out, self->has_listened);
+    s_own (msgpack_writing (out), (peer_own_t *) self, &(uint32_t){self->route});
 }
 
 void peer_own_read (peer_own_t *self, msgpack_cursor_t *cursor)
 {
+    uint32_t route;
     *self = (peer_own_t){0};
-    if (msgpack_cursor_array (cursor) != OWN_ELEMENTS) {
-        msgpack_cursor_fail (cursor);
-    }
-    peer_announcement_read (&self->announcement, cursor);
-    peer_address_read (&self->settings.advertised, cursor);
-    peer_address_read (&self->settings.named, cursor);
-    peer_address_read (&self->settings.listening, cursor);
-    self->route = (peer_route_t) msgpack_cursor_uint_max (cursor, PEER_ROUTE_PROXIED);
-    self->has_listened = msgpack_cursor_bool (cursor);
+    s_own ((msgpack_codec_t){.in = cursor}, self, &route);
+    self->route = (peer_route_t) route;
 }

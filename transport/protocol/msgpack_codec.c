@@ -29,6 +29,15 @@ void msgpack_codec_u64 (msgpack_codec_t codec, uint64_t *value)
     }
 }
 
+void msgpack_codec_flag (msgpack_codec_t codec, bool *value)
+{
+    if (codec.in) {
+        *value = msgpack_cursor_uint_max (codec.in, 1);
+    } else {
+        msgpack_write_uint (codec.out, *value);
+    }
+}
+
 void msgpack_codec_bin (msgpack_codec_t codec, msgpack_slice_t *value)
 {
     if (codec.in) {

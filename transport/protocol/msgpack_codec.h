@@ -65,6 +65,12 @@ static inline uint32_t msgpack_codec_enter (msgpack_codec_t codec, uint32_t requ
     return count >= required ? count - required : 0;
 }
 
+// Begin an array that has exactly so many elements.
+static inline void msgpack_codec_exactly (msgpack_codec_t codec, uint32_t count)
+{
+    msgpack_codec_require (codec, msgpack_codec_enter (codec, count, 0) == 0);
+}
+
 // Whether the array has `count` more elements. If so, `*rest` no longer counts them.
 static inline bool msgpack_codec_take (uint32_t *rest, uint32_t count)
 {
@@ -113,6 +119,9 @@ static inline bool msgpack_codec_nil (msgpack_codec_t codec, bool is_written)
 void msgpack_codec_bool (msgpack_codec_t codec, bool *value);
 void msgpack_codec_u32 (msgpack_codec_t codec, uint32_t *value);
 void msgpack_codec_u64 (msgpack_codec_t codec, uint64_t *value);
+
+// A boolean as the number 0 or 1.
+void msgpack_codec_flag (msgpack_codec_t codec, bool *value);
 
 // These differ only in what they write. Each reads both kinds.
 void msgpack_codec_bin (msgpack_codec_t codec, msgpack_slice_t *value);

@@ -2,33 +2,39 @@
 
 #include "transport/protocol/msgpack_codec.h"
 
-enum { REVIVE_ELEMENTS = 4 };
+// Whether the next argument is neither left out nor nil.
+static bool s_is_given (msgpack_codec_t codec, uint32_t *rest)
+{
+    return msgpack_codec_take (rest, 1) && !msgpack_codec_nil (codec, false);
+}
+
+static void s_revive (msgpack_codec_t codec, protocol_revive_t *self)
+{
+    uint32_t rest = msgpack_codec_enter (codec, 1, 3);
+    msgpack_codec_u32 (codec, &self->group);
+    if (s_is_given (codec, &rest)) {
+        msgpack_codec_flag (codec, &self->is_dry_run);
+    }
+    if (s_is_given (codec, &rest)) {
+        msgpack_codec_u32 (codec, &self->source);
+    }
+    if (s_is_given (codec, &rest)) {
+        msgpack_codec_u64 (codec, &self->last_index);
+    }
+}
 
 void protocol_revive_write (const protocol_revive_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, REVIVE_ELEMENTS);
-    msgpack_write_uint (out, self->group);
-    msgpack_write_uint (out, self->is_dry_run);
-    msgpack_write_uint (out, self->source);
-    msgpack_write_uint (out, self->last_index);
+    s_revive (msgpack_writing (out), (protocol_revive_t *) self);
 }
 
 // An argument that is not known here could be one that restricts the revival, so it is refused.
 bool protocol_revive_read (protocol_revive_t *self, msgpack_slice_t body)
 {
-    static const uint64_t limits[REVIVE_ELEMENTS] = {UINT32_MAX, 1, UINT32_MAX, UINT64_MAX};
-    uint64_t numbers[REVIVE_ELEMENTS] = {0};
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    for (uint32_t i = 0; i < elements && i < REVIVE_ELEMENTS; i++) {
-        if (!msgpack_cursor_take_nil (&cursor)) {
-            numbers[i] = msgpack_cursor_uint_max (&cursor, limits[i]);
-        }
-    }
-    *self = (protocol_revive_t){(uint32_t) numbers[0], numbers[1] != 0, (uint32_t) numbers[2],
-                                numbers[3]};
-    return msgpack_cursor_finished (&cursor) && self->group != 0;
+    const msgpack_codec_t codec = MSGPACK_READING (body.data, body.bytes);
+    *self = (protocol_revive_t){0};
+    s_revive (codec, self);
+    return msgpack_cursor_finished (codec.in) && self->group != 0;
 }
 
 // What follows the known elements is not looked at.

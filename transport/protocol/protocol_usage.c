@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
 enum { ROW_ELEMENTS = 5, EXTRA_DEPTH = 4 };
 
@@ -18,51 +18,37 @@ bool protocol_pool_counts_bytes (protocol_pool_t pool)
     return protocol_ledger[pool].unit == PROTOCOL_UNIT_BYTES;
 }
 
-static void s_write_amount (dt_buffer_t *out, uint64_t amount)
+static void s_amount (msgpack_codec_t codec, uint64_t *amount)
 {
-    if (amount == PROTOCOL_USAGE_NONE) {
-        msgpack_write_nil (out);
-    } else {
-        msgpack_write_uint (out, amount);
+    if (!msgpack_codec_nil (codec, *amount == PROTOCOL_USAGE_NONE)) {
+        msgpack_codec_u64 (codec, amount);
     }
+}
+
+static void s_row (msgpack_codec_t codec, protocol_usage_t *row, msgpack_slice_t *pool)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, ROW_ELEMENTS, 0);
+    if (!msgpack_codec_nil (codec, row->principal.bytes == 0)) {
+        msgpack_codec_bin (codec, &row->principal);
+    }
+    msgpack_codec_bin (codec, pool);
+    s_amount (codec, &row->used);
+    s_amount (codec, &row->limit);
+    msgpack_codec_flag (codec, &row->is_own_limit);
+    msgpack_codec_skip (codec, rest, EXTRA_DEPTH);
 }
 
 void protocol_usage_write (dt_buffer_t *out, const protocol_usage_t *row)
 {
-    const char *pool = protocol_pool_name (row->pool);
-    msgpack_write_array (out, ROW_ELEMENTS);
-    if (row->principal.bytes > 0) {
-        msgpack_write_bin (out, row->principal.data, (uint32_t) row->principal.bytes);
-    } else {
-        msgpack_write_nil (out);
-    }
-    msgpack_write_bin (out, pool, (uint32_t) strlen (pool));
-    s_write_amount (out, row->used);
-    s_write_amount (out, row->limit);
-    msgpack_write_uint (out, row->is_own_limit);
-}
-
-static uint64_t s_read_amount (msgpack_cursor_t *cursor)
-{
-    return msgpack_cursor_take_nil (cursor) ? PROTOCOL_USAGE_NONE : msgpack_cursor_uint (cursor);
+    const char *name = protocol_pool_name (row->pool);
+    msgpack_slice_t pool = {(const uint8_t *) name, strlen (name)};
+    s_row (msgpack_writing (out), (protocol_usage_t *) row, &pool);
 }
 
 void protocol_usage_read (msgpack_cursor_t *cursor, protocol_usage_t *row)
 {
-    *row = (protocol_usage_t){0};
-    uint32_t elements = msgpack_cursor_array (cursor);
-    if (elements < ROW_ELEMENTS) {
-        msgpack_cursor_fail (cursor);
-    }
-    if (!msgpack_cursor_take_nil (cursor)) {
-        row->principal = msgpack_cursor_bytes (cursor);
-    }
-    const msgpack_slice_t pool = msgpack_cursor_bytes (cursor);
+    msgpack_slice_t pool;
+    *row = (protocol_usage_t){.used = PROTOCOL_USAGE_NONE, .limit = PROTOCOL_USAGE_NONE};
+    s_row ((msgpack_codec_t){.in = cursor}, row, &pool);
     row->pool = protocol_pool_find (pool.data, pool.bytes);
-    row->used = s_read_amount (cursor);
-    row->limit = s_read_amount (cursor);
-    row->is_own_limit = msgpack_cursor_uint_max (cursor, 1);
-    for (; elements > ROW_ELEMENTS && cursor->rc == 0; elements--) {
-        msgpack_cursor_skip (cursor, EXTRA_DEPTH);
-    }
 }

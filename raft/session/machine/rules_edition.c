@@ -4,7 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
 enum { RECORD_ELEMENTS = 2, VERSION_ELEMENTS = 4 };
 
@@ -30,13 +30,20 @@ bool rules_version_outranks (const rules_version_t *offered, const rules_version
     return offered->in_force && (offered->group < known->group || !known->in_force);
 }
 
+// Returns the number of elements that follow.
+static uint32_t s_version (msgpack_codec_t codec, rules_version_t *self, bool has_digests)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, VERSION_ELEMENTS, has_digests);
+    msgpack_codec_u32 (codec, &self->group);
+    msgpack_codec_u64 (codec, &self->index);
+    msgpack_codec_flag (codec, &self->in_force);
+    msgpack_codec_flag (codec, &self->is_copy);
+    return rest;
+}
+
 void rules_version_write (const rules_version_t *self, const dt_buffer_t *digests, dt_buffer_t *out)
 {
-    msgpack_write_array (out, VERSION_ELEMENTS + (digests != NULL));
-    msgpack_write_uint (out, self->group);
-    msgpack_write_uint (out, self->index);
-    msgpack_write_uint (out, self->in_force);
-    msgpack_write_uint (out, self->is_copy);
+    (void) s_version (msgpack_writing (out), (rules_version_t *) self, digests != NULL);
     if (digests) {
         msgpack_write_bin (out, digests->data, (uint32_t) digests->bytes);
     }
@@ -44,26 +51,17 @@ void rules_version_write (const rules_version_t *self, const dt_buffer_t *digest
 
 bool rules_version_read (rules_version_t *self, const void *data, size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t elements = msgpack_cursor_array (&cursor);
-    self->group = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
-    self->index = msgpack_cursor_uint (&cursor);
-    self->in_force = msgpack_cursor_uint_max (&cursor, 1);
-    self->is_copy = msgpack_cursor_uint_max (&cursor, 1);
-    return elements >= VERSION_ELEMENTS && cursor.rc == 0;
+    const msgpack_codec_t codec = MSGPACK_READING (data, bytes);
+    (void) s_version (codec, self, false);
+    return codec.in->rc == 0;
 }
 
 bool rules_version_digests (const void *data, size_t bytes, msgpack_slice_t *digests)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    for (int i = 0; i < VERSION_ELEMENTS; i++) {
-        (void) msgpack_cursor_uint (&cursor);
-    }
-    *digests = msgpack_cursor_bytes (&cursor);
-    return elements > VERSION_ELEMENTS && cursor.rc == 0;
+    const msgpack_codec_t codec = MSGPACK_READING (data, bytes);
+    const uint32_t rest = s_version (codec, &(rules_version_t){0}, false);
+    msgpack_codec_bin (codec, digests);
+    return rest > 0 && codec.in->rc == 0;
 }
 
 rules_version_t rules_version_of_state (uint32_t group_id, dtkv_rules_state_t state)
@@ -111,16 +109,21 @@ rules_edition_t *rules_edition_of_none (uint32_t group_id, uint64_t index)
     return rules_edition_new (&(rules_version_t){.group = group_id, .index = index}, &none);
 }
 
+static void s_record (msgpack_codec_t codec, bool *is_copy, msgpack_slice_t *rules)
+{
+    (void) msgpack_codec_enter (codec, RECORD_ELEMENTS, 0);
+    msgpack_codec_flag (codec, is_copy);
+    msgpack_codec_bin (codec, rules);
+}
+
 bool rules_record_read (dtkv_rules_t *rules, rules_version_t *version, const void *record,
                         size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, record, bytes);
-    uint32_t elements = msgpack_cursor_array (&cursor);
-    bool is_copy = msgpack_cursor_uint_max (&cursor, 1);
-    msgpack_slice_t written = msgpack_cursor_bytes (&cursor);
-    if (elements < RECORD_ELEMENTS || cursor.rc != 0 ||
-        !dtkv_rules_read (rules, written.data, written.bytes)) {
+    const msgpack_codec_t codec = MSGPACK_READING (record, bytes);
+    bool is_copy;
+    msgpack_slice_t written;
+    s_record (codec, &is_copy, &written);
+    if (codec.in->rc != 0 || !dtkv_rules_read (rules, written.data, written.bytes)) {
         return false;
     }
     *version = (rules_version_t){rules->group, rules->index, rules->in_force, is_copy};
@@ -142,9 +145,8 @@ rules_edition_t *rules_edition_read_record (const void *record, size_t bytes)
 void rules_edition_write_record (const rules_edition_t *self, const dt_buffer_t *rules,
                                  dt_buffer_t *out)
 {
-    msgpack_write_array (out, RECORD_ELEMENTS);
-    msgpack_write_uint (out, self->version.is_copy);
-    msgpack_write_bin (out, rules->data, (uint32_t) rules->bytes);
+    s_record (msgpack_writing (out), &(bool){self->version.is_copy},
+              &(msgpack_slice_t){rules->data, rules->bytes});
 }
 
 void rules_edition_write (const rules_edition_t *self, dt_buffer_t *out)

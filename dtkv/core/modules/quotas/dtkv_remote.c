@@ -6,10 +6,10 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "raft/session/dtkv_path.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 #include "transport/protocol/protocol_quota.h"
 
-enum { USAGE_ELEMENTS = 4, BOUND_ELEMENTS = 8 };
+enum { USAGE_ELEMENTS = 4, BOUND_ELEMENTS = 4 }; // A bound has both.
 
 static uint64_t s_add (uint64_t one, uint64_t other)
 {
@@ -34,52 +34,47 @@ int dtkv_link_compare (const dtkv_link_t *one, const dtkv_link_t *other)
     return order ? order : (one->group > other->group) - (one->group < other->group);
 }
 
+// The length of the array tells a bound from a usage. Returns the kind.
+static dtkv_link_kind_t s_remote (msgpack_codec_t codec, dtkv_remote_t *self, uint32_t optional)
+{
+    uint32_t rest = msgpack_codec_enter (codec, USAGE_ELEMENTS, optional);
+    msgpack_codec_u32 (codec, &self->link.group);
+    msgpack_codec_bin (codec, &self->link.path);
+    msgpack_codec_u64 (codec, &self->used.keys);
+    msgpack_codec_u64 (codec, &self->used.bytes);
+    const bool is_bound = msgpack_codec_take (&rest, BOUND_ELEMENTS);
+    if (is_bound) {
+        msgpack_codec_u32 (codec, &self->home);
+        msgpack_codec_bin (codec, &self->quota_path);
+        msgpack_codec_u64 (codec, &self->keys_max);
+        msgpack_codec_u64 (codec, &self->bytes_max);
+    }
+    if (msgpack_codec_take (&rest, 1 + is_bound)) {
+        msgpack_codec_u64 (codec, &self->used.disk);
+        if (is_bound) {
+            msgpack_codec_u64 (codec, &self->disk_max);
+        }
+    }
+    msgpack_codec_require (codec, rest == 0);
+    return is_bound ? DTKV_LINK_BOUND : DTKV_LINK_USAGE;
+}
+
 void dtkv_remote_write (const dtkv_remote_t *self, dt_buffer_t *out)
 {
-    const bool is_bound = self->link.kind == DTKV_LINK_BOUND;
-    const bool has_disk = is_bound ? self->disk_max != PROTOCOL_QUOTA_NONE : self->used.disk > 0;
-    msgpack_write_array (out, is_bound ? BOUND_ELEMENTS + 2 * has_disk : USAGE_ELEMENTS + has_disk);
-    msgpack_write_uint (out, self->link.group);
-    msgpack_write_bin (out, self->link.path.data, (uint32_t) self->link.path.bytes);
-    msgpack_write_uint (out, self->used.keys);
-    msgpack_write_uint (out, self->used.bytes);
-    if (is_bound) {
-        msgpack_write_uint (out, self->home);
-        msgpack_write_bin (out, self->quota_path.data, (uint32_t) self->quota_path.bytes);
-        msgpack_write_uint (out, self->keys_max);
-        msgpack_write_uint (out, self->bytes_max);
-    }
-    if (has_disk) {
-        msgpack_write_uint (out, self->used.disk);
-    }
-    if (has_disk && is_bound) {
-        msgpack_write_uint (out, self->disk_max);
-    }
+    const uint32_t optional = self->link.kind == DTKV_LINK_BOUND
+                                  ? BOUND_ELEMENTS + 2 * (self->disk_max != PROTOCOL_QUOTA_NONE)
+                                  : self->used.disk > 0;
+    (void) s_remote (msgpack_writing (out), (dtkv_remote_t *) self, optional);
 }
 
 static bool s_read (msgpack_cursor_t *cursor, dtkv_remote_t *record)
 {
-    const uint32_t elements = msgpack_cursor_array (cursor);
-    *record = (dtkv_remote_t){0};
+    *record = (dtkv_remote_t){.disk_max = PROTOCOL_QUOTA_NONE};
     dtkv_link_t *link = &record->link;
-    link->group = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    link->path = msgpack_cursor_bytes (cursor);
-    record->used.keys = msgpack_cursor_uint_max (cursor, DTKV_USED_MAX);
-    record->used.bytes = msgpack_cursor_uint_max (cursor, DTKV_USED_MAX);
-    const bool has_disk = elements == USAGE_ELEMENTS + 1 || elements == BOUND_ELEMENTS + 2;
-    if (elements >= BOUND_ELEMENTS) {
-        link->kind = DTKV_LINK_BOUND;
-        record->home = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-        record->quota_path = msgpack_cursor_bytes (cursor);
-        record->keys_max = msgpack_cursor_uint (cursor);
-        record->bytes_max = msgpack_cursor_uint (cursor);
-    }
-    record->used.disk = has_disk ? msgpack_cursor_uint_max (cursor, DTKV_USED_MAX) : 0;
-    if (elements >= BOUND_ELEMENTS) {
-        record->disk_max = has_disk ? msgpack_cursor_uint (cursor) : PROTOCOL_QUOTA_NONE;
-    }
-    return cursor->rc == 0 &&
-           (has_disk || elements == USAGE_ELEMENTS || elements == BOUND_ELEMENTS) &&
+    link->kind = s_remote ((msgpack_codec_t){.in = cursor}, record, 0);
+    record->disk_max = link->kind == DTKV_LINK_BOUND ? record->disk_max : 0;
+    return cursor->rc == 0 && record->used.keys <= DTKV_USED_MAX &&
+           record->used.bytes <= DTKV_USED_MAX && record->used.disk <= DTKV_USED_MAX &&
            link->group != 0 && link->path.bytes > record->quota_path.bytes &&
            dtkv_path_is_below (link->path.data, link->path.bytes, record->quota_path.data,
                                record->quota_path.bytes);

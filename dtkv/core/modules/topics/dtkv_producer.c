@@ -1,34 +1,43 @@
 #include "dtkv/core/modules/topics/dtkv_producer.h"
 
 #include "base/dt_assert.h"
+#include "transport/protocol/msgpack_codec.h"
 
 enum { HEAD_ELEMENTS = 3 };
 
-static uint32_t s_elements (const dtkv_producer_t *self)
+static void s_head (msgpack_codec_t codec, dtkv_producer_t *self)
 {
-    return HEAD_ELEMENTS + 2 * self->batch_count + (self->digest.data ? 1 : 0);
+    msgpack_codec_u64 (codec, &self->epoch);
+    msgpack_codec_u64 (codec, &self->sequence);
+    if (!msgpack_codec_nil (codec, !self->checkpoint.data)) {
+        msgpack_codec_bin (codec, &self->checkpoint);
+    }
+}
+
+// Returns the number of batches.
+static uint32_t s_producer (msgpack_codec_t codec, dtkv_producer_t *self)
+{
+    const uint32_t optional = 2 * self->batch_count + (self->digest.data != NULL);
+    uint32_t rest = msgpack_codec_enter (codec, HEAD_ELEMENTS, optional), count = 0;
+    s_head (codec, self);
+    for (; count < PROTOCOL_PRODUCER_BATCHES && msgpack_codec_take (&rest, 2); count++) {
+        msgpack_codec_u64 (codec, &self->batches[count].sequence);
+        msgpack_codec_u64 (codec, &self->batches[count].offset);
+    }
+    if (msgpack_codec_take (&rest, 1)) {
+        msgpack_codec_bin (codec, &self->digest);
+        msgpack_codec_require (codec, self->digest.bytes == DTKV_PRODUCER_DIGEST_BYTES);
+    }
+    msgpack_codec_require (codec, rest == 0);
+    return count;
 }
 
 static bool s_read (dtkv_producer_t *self, const dtkv_node_t *node)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, dtkv_node_value (node), node->value_bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    *self = (dtkv_producer_t){.epoch = msgpack_cursor_uint (&cursor)};
-    self->sequence = msgpack_cursor_uint_max (&cursor, INT64_MAX);
-    if (!msgpack_cursor_take_nil (&cursor)) {
-        self->checkpoint = msgpack_cursor_bytes (&cursor);
-    }
-    while (self->batch_count < PROTOCOL_PRODUCER_BATCHES &&
-           HEAD_ELEMENTS + 2 * self->batch_count + 1 < elements) {
-        self->batches[self->batch_count].sequence = msgpack_cursor_uint (&cursor);
-        self->batches[self->batch_count++].offset = msgpack_cursor_uint (&cursor);
-    }
-    if (s_elements (self) < elements) {
-        self->digest = msgpack_cursor_bytes (&cursor);
-    }
-    return msgpack_cursor_finished (&cursor) && elements == s_elements (self) &&
-           (!self->digest.data || self->digest.bytes == DTKV_PRODUCER_DIGEST_BYTES) &&
+    const msgpack_codec_t codec = MSGPACK_READING (dtkv_node_value (node), node->value_bytes);
+    *self = (dtkv_producer_t){0};
+    self->batch_count = s_producer (codec, self);
+    return msgpack_cursor_finished (codec.in) && self->sequence <= INT64_MAX &&
            self->checkpoint.bytes <= PROTOCOL_CHECKPOINT_BYTES_MAX;
 }
 
@@ -46,43 +55,21 @@ dtkv_producer_t dtkv_producer_read (const dtkv_node_t *node)
     return self;
 }
 
-static void s_write_head (const dtkv_producer_t *self, dt_buffer_t *out)
-{
-    msgpack_write_uint (out, self->epoch);
-    msgpack_write_uint (out, self->sequence);
-    if (self->checkpoint.data) {
-        msgpack_write_bin (out, self->checkpoint.data, (uint32_t) self->checkpoint.bytes);
-    } else {
-        msgpack_write_nil (out);
-    }
-}
-
-static void s_write_digest (const dtkv_producer_t *self, dt_buffer_t *out)
-{
-    if (self->digest.data) {
-        msgpack_write_bin (out, self->digest.data, DTKV_PRODUCER_DIGEST_BYTES);
-    }
-}
-
 void dtkv_producer_write (const dtkv_producer_t *self, dt_buffer_t *value)
 {
-    msgpack_write_array (value, s_elements (self));
-    s_write_head (self, value);
-    for (uint32_t i = 0; i < self->batch_count; i++) {
-        msgpack_write_uint (value, self->batches[i].sequence);
-        msgpack_write_uint (value, self->batches[i].offset);
-    }
-    s_write_digest (self, value);
+    (void) s_producer (msgpack_writing (value), (dtkv_producer_t *) self);
 }
 
 void dtkv_producer_describe (const dtkv_node_t *node, dt_buffer_t *out)
 {
-    const dtkv_producer_t self = dtkv_producer_read (node);
+    dtkv_producer_t self = dtkv_producer_read (node);
     msgpack_write_array (out, HEAD_ELEMENTS + (self.digest.data ? 3 : 2));
     msgpack_write_bin (out, dtkv_node_name (node), node->name_bytes);
-    s_write_head (&self, out);
+    s_head (msgpack_writing (out), &self);
     msgpack_write_uint (out, node->modify_ms);
-    s_write_digest (&self, out);
+    if (self.digest.data) {
+        msgpack_write_bin (out, self.digest.data, DTKV_PRODUCER_DIGEST_BYTES);
+    }
 }
 
 void dtkv_producer_advance (dtkv_producer_t *self, uint64_t next_sequence, uint64_t offset)

@@ -1,7 +1,7 @@
 #include "dtkv/core/modules/topics/dtkv_takes_gone.h"
 
 #include "base/dt_assert.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
 enum { PAYLOAD_BYTES_MAX = 16 * 1024 }; // The other takes are left to a later entry.
 
@@ -11,17 +11,30 @@ typedef struct {
     dt_buffer_t *payload;
 } s_plan_t;
 
+// A take that has ended. The payload is a run of these.
+typedef struct {
+    msgpack_slice_t topic;
+    uint64_t queue_id, token;
+    uint32_t verdict; // A raft_take_verdict_t.
+} s_gone_t;
+
+static void s_gone (msgpack_codec_t codec, s_gone_t *self)
+{
+    msgpack_codec_exactly (codec, 4);
+    msgpack_codec_bin (codec, &self->topic);
+    msgpack_codec_u64 (codec, &self->queue_id);
+    msgpack_codec_u64 (codec, &self->token);
+    msgpack_codec_u32 (codec, &self->verdict);
+}
+
 static void s_judge (const s_plan_t *plan, const dtkv_topic_t *topic, const dtkv_queue_t *queue,
                      uint64_t token, raft_take_state_t state)
 {
     const raft_take_verdict_t verdict =
         plan->judge (plan->argument, token, state, queue->take_count > 0);
     if (verdict != RAFT_TAKE_STAYS && plan->payload->bytes < PAYLOAD_BYTES_MAX) {
-        msgpack_write_array (plan->payload, 4);
-        msgpack_write_bin (plan->payload, topic->path, (uint32_t) topic->path_bytes);
-        msgpack_write_uint (plan->payload, queue->id);
-        msgpack_write_uint (plan->payload, token);
-        msgpack_write_uint (plan->payload, verdict);
+        const msgpack_slice_t path = {topic->path, topic->path_bytes};
+        s_gone (msgpack_writing (plan->payload), &(s_gone_t){path, queue->id, token, verdict});
     }
 }
 
@@ -80,21 +93,18 @@ bool dtkv_takes_gone_apply (dtkv_topics_t *topics, const uint8_t *payload, size_
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, payload, bytes);
     while (cursor.place < payload + bytes) {
-        const uint32_t elements = msgpack_cursor_array (&cursor);
-        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
-        const uint64_t id = msgpack_cursor_uint (&cursor);
-        const uint64_t token = msgpack_cursor_uint (&cursor);
-        const uint64_t verdict = msgpack_cursor_uint_max (&cursor, RAFT_TAKE_CRASHED);
-        if (elements != 4 || cursor.rc != 0 || verdict == RAFT_TAKE_STAYS) {
+        s_gone_t gone;
+        s_gone ((msgpack_codec_t){.in = &cursor}, &gone);
+        if (cursor.rc != 0 || gone.verdict == RAFT_TAKE_STAYS || gone.verdict > RAFT_TAKE_CRASHED) {
             return false;
         }
-        const dtkv_topic_t *topic = dtkv_topics_find (topics, path.data, path.bytes);
-        const size_t at = topic ? dtkv_topic_find_queue (topic, id) : 0;
+        const dtkv_topic_t *topic = dtkv_topics_find (topics, gone.topic.data, gone.topic.bytes);
+        const size_t at = topic ? dtkv_topic_find_queue (topic, gone.queue_id) : 0;
         if (topic && !topic->is_hidden && at < topic->queue_count) {
             dtkv_topic_t *open = dtkv_topics_open (topics, topic);
             dtkv_queue_t *queue = dtkv_topic_open_queue (open, at);
             const dtkv_queue_context_t context = dtkv_topics_context (topics, open, now);
-            s_end (queue, token, (raft_take_verdict_t) verdict, &context);
+            s_end (queue, gone.token, (raft_take_verdict_t) gone.verdict, &context);
         }
     }
     return true;
