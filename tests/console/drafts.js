@@ -33,4 +33,16 @@ assert.doesNotMatch(await page.locator('main').textContent(), /db[12]/);
 
 await changeUser(writer);
 await awaitValue(page, 'db1');
+
+// An address that is entered just as the node names the user wins over that user's home.
+await page.addInitScript(() => {
+  const { parse } = JSON;
+  JSON.parse = (text) => {
+    if (text.includes('"principal"')) globalThis.location.hash ||= '#/keys/app/db';
+    return parse(text);
+  };
+});
+await page.goto(address);
+await row.waitFor();
+assert.equal(page.url(), `${address}#/keys/app/db`);
 await browser.close();

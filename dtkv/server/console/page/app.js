@@ -92,7 +92,8 @@ async function show() {
   stop.abort();
   stop = new AbortController();
   const { signal } = stop;
-  const [, asked = '', path = ''] = /^#\/([a-z]+)\/?(.*)$/.exec(location.hash) ?? [];
+  const { hash } = location;
+  const [, asked = '', path = ''] = /^#\/([a-z]+)\/?(.*)$/.exec(hash) ?? [];
   const view = Object.hasOwn(VIEWS, asked) ? asked : 'cluster';
   const [title, draw] = VIEWS[view];
   document.title = `${title} – Dongting`;
@@ -107,7 +108,7 @@ async function show() {
     main.replaceChildren(blank(title, h('p', {}, 'Waiting for the node…')));
   }, LATE_MS);
   await learnMe(signal);
-  if (signal.aborted) return;
+  if (signal.aborted || location.hash !== hash) return; // `hashchange` comes later than the change.
   if (!me.isKnown) identity.addEventListener('known', show, { signal });
   if (asked === '' && !me.operate) {
     location.replace(`#/keys/${home()}`);
