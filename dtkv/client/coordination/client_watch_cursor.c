@@ -57,7 +57,9 @@ void client_parts_set (client_parts_t *self, client_part_t part)
         return;
     }
     const size_t at = s_before (self, part.path);
-    self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
+    if ((self->count & (self->count - 1)) == 0) { // Some allocators copy at each call.
+        self->items = dt_realloc (self->items, (2 * self->count + 1) * sizeof *self->items);
+    }
     memmove (self->items + at + 1, self->items + at, (self->count++ - at) * sizeof *self->items);
     part.path.data = part.path.bytes ? dt_memdup (part.path.data, part.path.bytes) : NULL;
     self->items[at] = part;
