@@ -650,6 +650,15 @@ static void s_add_markers (dt_buffer_t *paths, dt_bytes_t name, dt_bytes_t top)
     }
 }
 
+// A move of `top` may end between two reads, so its group is read before and after the directory's.
+static bool s_shares_group (dt_client_t *client, dt_bytes_t directory, dt_bytes_t top,
+                            const dt_call_options_t *options)
+{
+    const uint32_t before = admin_mounts_group_of (client, top, options);
+    const uint32_t group = admin_mounts_group_of (client, directory, options);
+    return group == before || group == admin_mounts_group_of (client, top, options);
+}
+
 void access_team_list_markers (service_caller_t *caller, dt_bytes_t top, dt_buffer_t *paths)
 {
     const dt_call_options_t options = caller->options (caller, 0);
@@ -661,8 +670,7 @@ void access_team_list_markers (service_caller_t *caller, dt_bytes_t top, dt_buff
         if (s_next_directory (item.node.value, &rest, &directory) &&
             client_path_is_within (directory, top) &&
             (directory.bytes == top.bytes ||
-             admin_mounts_group_of (caller->client, directory, &options) ==
-                 admin_mounts_group_of (caller->client, top, &options))) {
+             s_shares_group (caller->client, directory, top, &options))) {
             s_add_markers (paths, item.name, top);
         }
     }
