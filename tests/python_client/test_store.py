@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 import threading
+from functools import partial
 from typing import Any, List
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -280,6 +281,12 @@ def test_ranges(workspace: lib.Workspace) -> None:
         (name,) = store.list("r", limit=1, values=False)
         raises(ValueError, lambda: name.is_directory, "only the name")
         raises(ValueError, lambda: store.list("r", values=False, meta=True), "leave out values")
+        (item,) = store.list("r", limit=1)
+        for field in do.Node._fields[3:]:
+            for node in (name, item):
+                raises(ValueError, partial(getattr, node, field), "list with meta=True")
+            lib.check(field not in f"{item!r} {item._asdict()}", field)
+        lib.check_equal(list(store.list("r", limit=1, meta=True)), [store.node(item.path)])
         lib.check_equal(store.run(do.page("r", at=index)).at, index)
         raises(
             ValueError,

@@ -79,7 +79,7 @@ class Listing:
 
     recursive: include the whole subtree, also behind mount points. A directory comes before its children.
     values: if False, fetch only the names. `is_directory` and its like then raise ValueError.
-    meta: also fetch the metadata.
+    meta: also fetch the metadata. Without it, `version`, `ttl_ms` and their like raise ValueError.
     within: only the children in this range.
     reverse: start with the last child.
     at: list the children as they were at this index, or at this datetime, which needs a time zone.

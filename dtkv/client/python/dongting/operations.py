@@ -274,7 +274,7 @@ class Request(Generic[T]):
 class Node(NamedTuple):
     """A key or a directory. The `value` of a directory is None.
 
-    The fields after `value` are 0 unless metadata was requested, as by `store.node` or `store.list(meta=True)`.
+    A listing fetches the fields after `value` only with `meta=True`. Otherwise, reading one raises ValueError.
     """
 
     path: str
@@ -324,7 +324,26 @@ class Node(NamedTuple):
         return bool(self.flags & flag)
 
 
-class _Name(Node):
+class _Item(Node):
+    """An item of a listing that has not fetched the metadata."""
+
+    __slots__ = ()
+
+    def _refuse(self) -> NoReturn:
+        raise ValueError(f"the metadata of {self.path!r} was not fetched; list with meta=True")
+
+    def _asdict(self) -> Dict[str, Any]:
+        return {"path": self.path, "flags": self.flags, "value": self.value}
+
+    def __repr__(self) -> str:
+        return f"Node(path={self.path!r}, flags={self.flags}, value={self.value!r})"
+
+
+for _field in Node._field_defaults:
+    setattr(_Item, _field, property(_Item._refuse))
+
+
+class _Name(_Item):
     """An item of a listing that has fetched only the names."""
 
     __slots__ = ()
@@ -542,7 +561,7 @@ def page(
     index = None if at is None else to_moment("at", at)
 
     def read(reply: Reply) -> Page:
-        nodes = _listed(prefix, reply.body[0], Node if values else _Name)
+        nodes = _listed(prefix, reply.body[0], Node if meta else _Item if values else _Name)
         return Page(nodes, reply.body[1], index or reply.at)
 
     flags |= REVERSE * to_flag("reverse", reverse)
