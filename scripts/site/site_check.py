@@ -27,6 +27,8 @@ def faults(pages: Path, site: Path) -> Iterator[str]:
             target = Path(os.path.normpath(path.parent / link)) if link else path
             if f'id="{unquote(anchor)}"' not in built.get(target, ""):
                 yield f"{name}: the link {link}#{anchor} is broken"
+        for line in re.findall(r"<pre>(?:<span></span>)?<code>( \S.*)", article):
+            yield f"{name}: a reader would copy a leading space with {unescape(line)!r}"
         expected = BLOCK.findall(commonmark.render(source.read_text("utf-8")))
         for want, got in zip_longest(expected, BLOCK.findall(article), fillvalue=("", "")):
             if want[0] != got[0]:

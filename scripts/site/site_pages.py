@@ -85,8 +85,8 @@ def add_headers(root: Path, pages: Path) -> list[Any]:
 
 
 def book(root: Path, index: str, folder: str) -> list[str]:
-    """The pages of a folder, in the order in which an index page links to them."""
-    links = LINK.findall((root / index).read_text("utf-8"))
+    """The pages of a folder, in the order in which the tables of an index page link to them."""
+    links = LINK.findall((root / index).read_text("utf-8").split("\n|", 1)[-1])
     linked = [target_of(root, index, link) for _, link in links if link]
     own = sorted(str(path.relative_to(root)) for path in root.glob(f"{folder}/*.md"))
     return sorted(own, key=[index, *linked, *own].index)

@@ -14,7 +14,7 @@ from https import Authority
 from lib import check, check_equal, until
 
 PAGE = Path(lib.ROOT, "docs/operate/CLUSTER.md").read_text()
-STEPS = re.findall(r"^ {8}(\S.*)", PAGE.split("## Create a cluster")[1].split("\n#")[0], re.M)
+STEPS = re.findall(r"^ {7}(\S.*)", PAGE.split("## Create a cluster")[1].split("\n#")[0], re.M)
 ADMIN = "dongting-*/bin/dtctl --key cluster/admin/admin.key --timeout 1m"
 OPTIONS = (
     "--etcd --console --zmq-api --backup-dir /var/backups/dongting --client-ca certificates/root.crt"
