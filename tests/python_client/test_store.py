@@ -216,6 +216,10 @@ def test_what_is_temporary(workspace: lib.Workspace) -> None:
         node = store.node("t.long")
         lib.check_equal((node.value, node.is_temporary, node.ttl_ms), (b"2", True, 90000))
         lib.check(0 < node.left_ms <= 90000, f"{node}")
+        reads = [do.node("t.long"), do.node("t"), do.page("t", meta=True)]
+        inside, permanent, page = store.transaction([], reads).results
+        lib.check_equal((inside.left_ms, permanent.left_ms), (None, 0))
+        lib.check(inside in page.nodes, f"{page}")
         store.put("t.long", "3", convert=True)
         lib.check(not store.node("t.long").is_temporary, "it is permanent")
         lib.check_equal(store.node("t.mine").session, store.node("t.mine").session or "an owner")
@@ -286,6 +290,7 @@ def test_ranges(workspace: lib.Workspace) -> None:
             for node in (name, item):
                 raises(ValueError, partial(getattr, node, field), "list with meta=True")
             lib.check(field not in f"{item!r} {item._asdict()}", field)
+        lib.check_equal(item[3:], (None,) * 10)
         lib.check_equal(list(store.list("r", limit=1, meta=True)), [store.node(item.path)])
         lib.check_equal(store.run(do.page("r", at=index)).at, index)
         raises(

@@ -289,7 +289,7 @@ class Node(NamedTuple):
     writer: int = 0
     session: int = 0  # the session that owns it; 0: none
     ttl_ms: int = 0
-    left_ms: int = 0
+    left_ms: Optional[int] = 0  # None: not known, as in a watch, a transaction or the past
 
     @property
     def name(self) -> str:
@@ -325,12 +325,14 @@ class Node(NamedTuple):
 
 
 class _Item(Node):
-    """An item of a listing that has not fetched the metadata."""
+    """An item of a listing that has not fetched the metadata. As a tuple, it has None in its place."""
 
     __slots__ = ()
 
     def _refuse(self) -> NoReturn:
-        raise ValueError(f"the metadata of {self.path!r} was not fetched; list with meta=True")
+        raise ValueError(
+            f"the metadata of {self.path!r} was not fetched; list with meta=True, and without values=False"
+        )
 
     def _asdict(self) -> Dict[str, Any]:
         return {"path": self.path, "flags": self.flags, "value": self.value}
@@ -458,21 +460,26 @@ def _absent_ok(missing_ok: bool) -> int:
     return ABSENT_OK * to_flag("missing_ok", missing_ok)
 
 
+def _metadata(fields: Sequence[int]) -> Tuple[Any, ...]:
+    """Only some replies say how long a key with a session or a time to live has left."""
+    return (*fields, None if any(fields[7:9]) else 0)[:10]
+
+
 def to_node(path: Text, node: Sequence[Any]) -> Node:
     value = node[1]
-    meta = node[2] if len(node) > 2 and node[2] else ()
-    return Node(to_text(path), node[0], None if value is None else to_value(value), *meta[:10])
+    meta = _metadata(node[2]) if len(node) > 2 and node[2] else ()
+    return Node(to_text(path), node[0], None if value is None else to_value(value), *meta)
 
 
 def _listed(prefix: bytes, items: Sequence[Sequence[Any]], kind: Type[Node]) -> List[Node]:
     """To an application, a mount point is a directory. With the group 0, its subtree has left."""
-    nodes, new, no_meta = [], tuple.__new__, (0,) * 10
+    nodes, new, no_meta = [], tuple.__new__, (None,) * 10
     for item in items:  # This takes a third of the time that `to_node` would.
         flags, value, *rest = item[1] if len(item) > 1 and item[1] else (0, None)
         if flags & NODE_MOUNT and value != b"0":
             flags, value = flags | NODE_DIRECTORY, None
         path = (prefix + item[0]).decode("utf-8", "surrogateescape")
-        meta = (*rest[0], *no_meta)[:10] if rest and rest[0] else no_meta
+        meta = _metadata(rest[0]) if rest and rest[0] else no_meta
         nodes.append(new(kind, (path, flags, value) + meta))
     return nodes
 
