@@ -8,6 +8,8 @@ dt_test (test_client_direct SOURCES test_client_direct.c LINK dt_client_fixture)
 dt_test (test_client_errors SOURCES test_client_errors.c LINK dt_client_fixture)
 dt_test (test_client_fork SOURCES test_client_fork.c LINK dt_client_fixture)
 dt_test (test_client_members SOURCES test_client_members.c LINK dt_client_fixture)
+dt_test (test_client_patience SOURCES test_client_patience.c LINK dt_client)
+target_link_options (test_client_patience PRIVATE LINKER:--wrap=client_now_ms)
 dt_test (test_client_share SOURCES test_client_share.c LINK dt_client_fixture)
 # Measures; it can be built against the released library, too.
 dt_program (many_clients SOURCES many_clients.c LINK dt_client)

@@ -210,11 +210,12 @@ static int s_wait_ready (dt_client_t *self, char *error, size_t error_bytes)
             code = self->open_code;
             break;
         }
-        if (client_now_ms () >= deadline_ms) {
+        const int64_t now_ms = client_now_ms ();
+        if (now_ms >= deadline_ms) {
             const int64_t connecting_ms = client_silence_connecting_ms (self);
             deadline_ms = connecting_ms < last_ms ? connecting_ms : last_ms;
         }
-        if (client_now_ms () >= deadline_ms) {
+        if (now_ms >= deadline_ms) {
             code = DT_TIMEOUT;
             break;
         }
