@@ -1,5 +1,5 @@
 cmake_minimum_required (VERSION 4.4)
-project (dongting VERSION 0.7.0 LANGUAGES C ASM)
+project (dongting VERSION 0.8.0 LANGUAGES C ASM)
 
 # What to build. A folder may be left out while its neighbours are being worked on.
 set (DT_FOLDERS "base;actors;storage;transport;raft;dtkv" CACHE STRING "folders of the house to build")

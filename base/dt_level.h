@@ -35,7 +35,8 @@
 //    12  splices of `%types` in removals and kept versions, and moves that carry an inherited secret mark
 //        timers that take turns, schedules that count as writes, and rates for millions of keys
 //        sessions that a restore or a revival has made void
-//    13  refusals of writes that would lose data or protection unnoticed (docs/reference/LEVELS.md)
+//    13  refusals of writes that would lose data or protection unnoticed
+//    14  a past for each team, grants that begin at a time, and counters that never go back (docs/reference/LEVELS.md)
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -76,11 +77,13 @@ enum {
     DT_LEVEL_MANY_RATES = 12,
     DT_LEVEL_INHERITED_MARKS = 12,
     DT_LEVEL_SAFE_DEFAULTS = 13,
-    DT_LEVEL_MIN = 12, // The lowest at which a group serves clients.
-    DT_LEVEL = 13,     // of this version
+    DT_LEVEL_OWN_PAST = 14,
+    DT_LEVEL_ONLY_FORWARD = 14,
+    DT_LEVEL_MIN = 13, // The lowest at which a group serves clients.
+    DT_LEVEL = 14,     // of this version
 };
 
 // How every refusal of an old node or client goes on after it has named that.
-#define DT_TOO_OLD "is older than 0.6.0, the oldest supported version: upgrade it"
+#define DT_TOO_OLD "is older than 0.7.0, the oldest supported version: upgrade it"
 
 #endif // DT_LEVEL_H

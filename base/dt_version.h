@@ -3,6 +3,6 @@
 #ifndef DT_VERSION_H
 #define DT_VERSION_H
 
-#define DT_VERSION "0.7.0"
+#define DT_VERSION "0.8.0"
 
 #endif // DT_VERSION_H

@@ -5,7 +5,7 @@ enabled: true
 # The name of the StatefulSet and the Services. Empty: the name of the release. Do not change it afterwards.
 fullnameOverride: ""
 
-# Required. The image that you built from the Containerfile, such as registry.example.com/dongting:0.7.0.
+# Required. The image that you built from the Containerfile, such as registry.example.com/dongting:0.8.0.
 image: ""
 imagePullSecrets: []
 

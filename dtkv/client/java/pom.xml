@@ -4,7 +4,7 @@
 
   <groupId>dongting</groupId>
   <artifactId>dongting</artifactId>
-  <version>0.7.0</version>
+  <version>0.8.0</version>
   <name>Dongting client</name>
   <description>Client of Dongting, a replicated store for keys, locks, topics and work queues</description>
   <licenses>

@@ -11,4 +11,4 @@ export { WISHED } from './operations.js';
 export * as reasons from './reasons.js';
 export { connect } from './store.js';
 
-export const version = '0.7.0';
+export const version = '0.8.0';

@@ -25,7 +25,7 @@ from .topics import Consumer, Message, ProducerInfo, Published, Timer, TimerSet,
 from .watch import Change
 from .writes import Write
 
-__version__ = "0.7.0"
+__version__ = "0.8.0"
 
 __all__ = [
     "WISHED",
