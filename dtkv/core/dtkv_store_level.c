@@ -26,6 +26,7 @@ static void s_follow_level (dtkv_store_t *self)
     tree->has_timer_turns = self->agreed.has_timer_turns;
     tree->has_many_rates = self->agreed.has_many_rates;
     tree->has_level_13 = self->agreed.has_level_13;
+    tree->has_level_14 = self->agreed.has_level_14;
     self->types.carries_marks = self->agreed.carries_marks;
     tree->rules = self->agreed.has_level_11 ? &self->access : NULL;
     DTKV_CALL (DTKV_ENTRY_ORDER, hooks->follow_level, self);
@@ -50,6 +51,7 @@ void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
 void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
 {
     self->agreed.has_level_13 = level >= DT_LEVEL_SAFE_DEFAULTS;
+    self->agreed.has_level_14 = level >= DT_LEVEL_OWN_PAST;
     dtkv_store_agree_on_sessions (self, self->agreed.sessions_max);
     self->agreed.reply_shares =
         level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);

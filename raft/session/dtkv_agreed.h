@@ -37,8 +37,9 @@ typedef struct {
     // The same for the changes to timers (docs/design/topics.md) and to the rates of keys (docs/design/topics.md).
     bool has_timer_turns;
     bool has_many_rates;
-    // The group has feature level 13. It is kept in the same way.
+    // The group has feature level 13, or 14. They are kept in the same way.
     bool has_level_13;
+    bool has_level_14;
 } dtkv_agreed_t;
 
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)

@@ -22,6 +22,7 @@ bool dtkv_config_read (const dt_entry_t *entry, dtkv_agreed_t *agreed)
             .splices_types = config->level >= DT_LEVEL_SPLICES,
             .carries_marks = config->level >= DT_LEVEL_INHERITED_MARKS,
             .has_level_13 = config->level >= DT_LEVEL_SAFE_DEFAULTS,
+            .has_level_14 = config->level >= DT_LEVEL_OWN_PAST,
             .has_timer_turns = config->level >= DT_LEVEL_TIMER_TURNS,
             .has_many_rates = config->level >= DT_LEVEL_MANY_RATES,
             .key_bytes_max = (uint32_t) values[GROUP_SETTING_KEY_BYTES_MAX],

@@ -108,6 +108,7 @@ typedef struct dtkv_tree {
     bool has_timer_turns;        // As in dtkv_agreed_t.
     bool has_many_rates;         // The same.
     bool has_level_13;           // The same.
+    bool has_level_14;           // The same.
     bool had_large_types;        // Since it was loaded: a `%types` key of DTKV_TYPES_LARGE_BYTES.
 } dtkv_tree_t;
 
