@@ -20,9 +20,8 @@ extern "C" {
 // DT_MOVED: it is mounted already, from another group. DT_BAD_CHANGE: the subtree cannot be put
 // there, result->message says why. Else codes of the store.
 //
-// If the path's former group was revived, the index of its new group is first raised, so that fencing
-// tokens keep rising. Below feature level 13, that discards the group's history. If it is not possible,
-// the call still succeeds, and result->message holds a warning. The same goes for an unmount with either flag.
+// The new group first skips to an index above the former group's, so that fencing tokens keep rising. The same goes
+// for an unmount.
 DT_PUBLIC int dt_client_mount (dt_client_t *self, dt_bytes_t path, uint32_t group,
                                const dt_call_options_t *options, dt_result_t **result_p);
 

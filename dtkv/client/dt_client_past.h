@@ -20,7 +20,7 @@ extern "C" {
 #endif
 
 // Pass one of these as the index of get_at, of a range, or of a diff. A time is in milliseconds since 1970, by
-// the leader's clock, and stands for the state after all writes of that millisecond. Nodes of 0.6.0 refuse both.
+// the leader's clock, and stands for the state after all writes of that millisecond.
 #define DT_AT_TIME(time_ms) ((uint64_t) (time_ms) | UINT64_C (1) << 62)
 #define DT_AT_INDEX(index)  ((uint64_t) (index) | UINT64_C (1) << 61)
 

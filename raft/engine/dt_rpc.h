@@ -60,7 +60,7 @@ enum { DT_RPC_NO_HANDLER = -66 };
 //   DT_REPLICA_OUTCOME_UNKNOWN  Time ran out, or a node stopped or fell silent, after it was sent.
 //   DT_FIBER_INTERRUPTED, DT_FIBER_CANCELLED
 // After any other error, it has not run and never will:
-//   DT_RPC_NO_HANDLER    The node has none with this number, or is older than 0.6.0.
+//   DT_RPC_NO_HANDLER    The node has none with this number.
 //   DT_SERVER_NOT_FOUND  No group of this node has a member with this id.
 //   DT_SERVER_DENIED     The called node does not know this one as a member.
 //   DT_SERVER_TIMEOUT    The node could not be reached in time.

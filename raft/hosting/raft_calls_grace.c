@@ -59,7 +59,6 @@ bool raft_calls_grace_look (raft_calls_t *self, raft_calls_grace_t *grace, uint6
     return now_ns < call->deadline_ns + call->grace_ns;
 }
 
-// A node before 0.6.0 refuses the probe, so its calls get no grace.
 void raft_calls_grace_on_answer (raft_calls_grace_t *grace, const raft_wire_reply_t *answer)
 {
     grace->answered_ns = fiber_now_ns ();

@@ -19,9 +19,9 @@ void raft_calls_note_request (raft_calls_t *self, const raft_call_t *call)
     const bool is_write = call->operation == PROTOCOL_COMMAND ||
                           (self->announced > 0 && (call->operation == PROTOCOL_CONFIG_PREPARE ||
                                                    call->operation == PROTOCOL_TRANSFER_LEADER));
-    // The pings of the reconciler name no group. Nor do those of followers before 0.6.0.
-    const bool announces = call->operation == PROTOCOL_PING && !self->is_stopping &&
-                           (call->group_id != 0 || self->announced_until_ns != 0);
+    // The pings of the reconciler name no group.
+    const bool announces =
+        call->operation == PROTOCOL_PING && !self->is_stopping && call->group_id != 0;
     if (is_write || announces) {
         const uint32_t before = raft_calls_expects_commands (self) ? self->announced : 0;
         self->announced = announces ? before + 1 : before - (before > 0);

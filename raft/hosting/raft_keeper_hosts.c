@@ -128,8 +128,8 @@ void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id)
         self->warn_old_ns = fiber_now_ns () + WARN_AGAIN_NS;
         dt_log_error (self->env, actor_name (self->actor),
                       "node %u " DT_TOO_OLD ". Until then, this node sends it no log entries of groups "
-                      "at feature level 12 or above",
-                      node_id);
+                      "at feature level %d or above",
+                      node_id, DT_LEVEL_MIN);
     }
     raft_keeper_near_t *near = s_near (self, node_id);
     if (near && !near->answered) {

@@ -12,9 +12,9 @@ static const struct {
     uint32_t level;
     bool can_go_back;
 } s_cases[] = {
-    {"0.6.0", "0.6.0", DT_LEVEL_MANY_RATES, false},
-    {"0.7.0", "0.6.0", DT_LEVEL_MANY_RATES, true},
-    {"0.7.0", "0.7.0", DT_LEVEL_SAFE_DEFAULTS, false},
+    {"0.7.0", "0.7.0", DT_LEVEL_MIN, false},
+    {"0.8.0", "0.7.0", DT_LEVEL_MIN, true},
+    {"0.8.0", "0.8.0", DT_LEVEL, false},
 };
 
 START_TEST (node_can_go_back_to_the_oldest_release_that_knows_its_level)

@@ -189,11 +189,10 @@ class Node:
         return None
 
     def _create(self, settings):
-        """Releases up to 0.6.0 need no such step."""
         self.is_new = False
         is_founder = settings.get("members") and settings.get("join") != "yes"
         has_data = os.path.isdir(self.data_dir) and set(os.listdir(self.data_dir)) - {"lost+found"}
-        if is_founder and not has_data and "/build/released/" not in self.build:
+        if is_founder and not has_data and not re.search(r"/build/released/0\.[1-6]\.", self.build):  # These lack it.
             run([*self.workspace.node_prefix, self.workspace.program("dtd"), "--create", "--data-dir", self.data_dir])
 
     def start(self, wait=True, **settings):

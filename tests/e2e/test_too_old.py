@@ -13,7 +13,7 @@ from lib import check, check_equal, run
 from operation_names import Op
 from stand_in import StandIn
 
-TOO_OLD = "is older than 0.6.0, the oldest supported version: upgrade it"
+TOO_OLD = "is older than 0.7.0, the oldest supported version: upgrade it"
 PROTOCOL_VERSION = 65
 CLIENTS = f"{lib.ROOT}/dtkv/client"
 PYTHON = "import sys, dongting; dongting.connect(sys.argv[1], timeout=1).get('k')"
@@ -23,7 +23,7 @@ JAVASCRIPT = """
 
 
 def test_every_client_refuses_old_nodes(workspace):
-    nodes = [StandIn(lambda *_: None, version="0.5.0") for _ in range(2)]
+    nodes = [StandIn(lambda *_: None, version="0.6.0") for _ in range(2)]
     with contextlib.closing(nodes[0]), contextlib.closing(nodes[1]):
         for folder, command in (
             (".", [workspace.program("dtctl"), "--timeout", "1s", "get", "k", "--endpoint"]),
@@ -38,7 +38,7 @@ def test_every_client_refuses_old_nodes(workspace):
 
 
 def test_a_gateway_logs_that_its_node_is_too_old(workspace):
-    with contextlib.closing(StandIn(lambda *_: None, version="0.5.0")) as node:
+    with contextlib.closing(StandIn(lambda *_: None, version="0.6.0")) as node:
         log = pathlib.Path(workspace.file("gateway.log"))
         flags = [
             "--endpoint",

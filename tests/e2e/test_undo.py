@@ -8,7 +8,6 @@ import os
 import re
 import time
 from datetime import datetime, timezone
-from typing import Any
 
 import lib
 from helpers.access import Guarded
@@ -16,7 +15,7 @@ from helpers.console import JSON, Http
 from lib import Node, Workspace, check, check_equal
 from stand_in import StandIn
 
-BUSY, CLIENT_REQ_ERROR, REASON, REPLAYING = 70, 15, 8, 292
+BUSY, REASON, REPLAYING = 70, 8, 292
 SHOP = {"name": "shop", "db": {"port": 5432, "host": "db1", "password": "hunter2"}, "on": [True]}
 
 
@@ -334,18 +333,6 @@ def test_a_replay_may_take_longer_than_the_default_timeout(workspace: Workspace)
         get = [workspace.program("dtctl"), "-e", node.endpoint, "get", "k", "--at", "1m ago"]
         check("longer --timeout" in lib.run([*get, "-t", "500ms"], code=6).err, "it gives up")
         check_equal(lib.run(get).lines, ["old"])
-
-
-def test_a_node_of_the_last_release_refuses_a_time(workspace: Workspace) -> None:
-    """Such a node finds no change since a start in its future, but refuses an end there."""
-
-    def answer(_operation: int, body: Any) -> tuple[object, ...]:
-        return (CLIENT_REQ_ERROR, None) if body[2] > 5 else (0, [[], None, []])
-
-    with contextlib.closing(StandIn(answer)) as node:
-        for command in ("diff", "k"), ("revert", "k"), ("log", "k", "--since"):
-            ran = lib.run([workspace.program("dtctl"), "-e", node.endpoint, *command, "1m ago"], 2)
-            check("0.6.0" in ran.err, ran.err)
 
 
 def test_http_takes_a_time(workspace: Workspace) -> None:

@@ -144,7 +144,7 @@ class Contents:
                 "init",
                 "--open",
                 admin=True,
-                env={"HOME": self.node.workspace.directory("home")},
+                env={"HOME": self.node.workspace.directory(f"home-{self.node.name}")},
             )
             self.write("access", "grant", "anyone", "operate", admin=True)
             # The admin socket of one node does not reach the groups that other nodes lead.

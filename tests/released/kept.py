@@ -4,7 +4,8 @@ usage: DT_RELEASE=VERSION kept.py
 
 Writes kept-VERSION.tar.xz, or the file that DT_KEPT names: the directory of a node that was killed, its backups, and
 told.json, what was in them. Since 0.3.0 it also has the files of kept_cluster.py, since 0.4.0 those of
-kept_sharded.py, since 0.5.0 those of kept_level_12.py, and since 0.6.0 those of kept_outside.py.
+kept_sharded.py, since 0.5.0 those of kept_level_12.py, since 0.6.0 those of kept_outside.py, and since 0.7.0 those of
+kept_undo.py.
 """
 
 import hashlib
@@ -16,6 +17,7 @@ import kept_cluster
 import kept_level_12
 import kept_outside
 import kept_sharded
+import kept_undo
 import release
 from contents import Contents, digests
 from lib import Workspace, run
@@ -85,6 +87,9 @@ def main() -> None:
         if release.since("0.6.0"):
             kept_outside.write(workspace)
             names.append(kept_outside.FOLDER)
+        if release.since("0.7.0"):
+            told["moments"] = kept_undo.write(workspace)
+            names.append(kept_undo.FOLDER)
         workspace.file("told.json", json.dumps(told))
         flags = ("--sparse", "--owner=0", "--group=0", "--exclude=reserve")
         run(["tar", "-cJf", PATH, *flags, "-C", workspace.path, *names])

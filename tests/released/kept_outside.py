@@ -10,6 +10,7 @@ All of it is in FOLDER:
 
 import os
 import subprocess
+from collections.abc import Callable
 from pathlib import Path
 
 from helpers.console import JSON, Answer, Http
@@ -38,14 +39,19 @@ def render(node: Node, path: str, name: str, *flags: str, word: str = "value") -
     return node.ctl("render", "--from", path, *flags, f"{template}:{node.data_dir}/../{name}")
 
 
-def run_sql(workspace: Workspace, sql: str, is_killed: bool = False) -> tuple[list[str], str]:
+def run_sql(
+    workspace: Workspace,
+    sql: str,
+    end: Callable[[subprocess.Popen[str]], None] = subprocess.Popen.terminate,
+    folder: str = FOLDER,
+) -> tuple[list[str], str]:
     """Start the database, run one statement, and end it. Returns the rows and the log."""
     program = os.path.join(workspace.build, DTSQL)
     if not os.path.exists(program):
         raise Skipped("dtsql was not built: SQLite is missing")
     settings = ("--service", "tcp://127.0.0.1:*", "--segment-size", "256KiB")
     process = subprocess.Popen(
-        [program, "--data-dir", f"{workspace.path}/{FOLDER}/sqlite", *settings],
+        [program, "--data-dir", f"{workspace.path}/{folder}/sqlite", *settings],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -58,7 +64,7 @@ def run_sql(workspace: Workspace, sql: str, is_killed: bool = False) -> tuple[li
         rows.append(line.strip())
         if line.startswith(("ok", "error:")):
             break
-    (process.kill if is_killed else process.terminate)()
+    end(process)
     log = process.communicate()[1]
     check_equal(rows[-1:], ["ok"], f"{sql}\n{log}")
     return rows[:-1], log
@@ -78,4 +84,4 @@ def write(workspace: Workspace) -> None:
     node.kill()
     os.remove(node.log_path)
     run_sql(workspace, "CREATE TABLE notes (text); INSERT INTO notes VALUES ('early');")
-    run_sql(workspace, "INSERT INTO notes VALUES ('late');", is_killed=True)
+    run_sql(workspace, "INSERT INTO notes VALUES ('late');", subprocess.Popen.kill)

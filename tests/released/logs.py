@@ -103,7 +103,8 @@ class Recorder:
         for group in groups:
             state = self.cluster.nodes[1].ctl("--group", group, "status", "-o", "json").record()
             digests = self.digests.setdefault(group, {})
-            digests[state["applied_index"]] = int(state["digest"])
+            offset = state.get("index_offset", 0) if release.since("0.7.0") else 0
+            digests[state["applied_index"] - offset] = int(state["digest"])
 
     def lead(self, *groups: str) -> None:
         for group in groups:

@@ -43,6 +43,14 @@ COMMANDS = (
     "rm -r edge.mounted.here.k",
     "unmount edge.mounted.here --force",
     "rm -r edge.moved",
+    # Sequential names, and erasures through renames: level 14.
+    f"put -p edge.numbered.n-{50:020} 1",
+    "put -s edge.numbered.n- 2",
+    "put -p edge.renamed.old 1",
+    "versions edge.renamed --count 5",
+    "put --secret edge.renamed.old 2",
+    "mv edge.renamed.old edge.renamed.new",
+    "put edge.renamed.new 3",
 )
 
 
@@ -66,6 +74,8 @@ def _requests() -> Iterator[tuple[int, list[Any]]]:
     yield Op.REMOVE, ["edge.typed.a.m"]
     yield Op.REMOVE, ["edge.typed.on"]
     yield Op.PUT, ["edge.typed.port", "text"]
+    if release.since("0.7.0"):  # Before level 14, an erasure does not follow renames.
+        yield Op.FORGET, [0, "edge.renamed.new"]
 
 
 def _keep_replies(client: dongting.Client) -> None:

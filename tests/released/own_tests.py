@@ -11,22 +11,7 @@ import upgrade_steps
 from lib import Failure, Workspace, check, run
 
 # What has changed on purpose: by today's program, (file, what its test expects, what is right).
-CORRECTED: dict[str, tuple[tuple[str, str, str], ...]] = {
-    "dtctl": (
-        ("http_tokens", '"access", "rm", "alice"', '"access", "rm", "alice", "--keep-others"'),
-        ("types", '"secret":["open"]', '"secret":["old","open"]'),  # A former name of a secret.
-    ),
-    "dtd": (
-        ("zmq_api", 'page["next"].split(".")[1]', 'page["next"].split(".")[1].split("@")[0]'),
-        ("zmq_api", '"a%2541"', '"a%25;41"'),  # An upgrade step.
-        (  # The manual allows new fields in responses.
-            "http_openapi",
-            "import lib\n",
-            "import lib, openapi\nstrict = openapi.strict\n"
-            "openapi.strict = lambda schema: strict({'additionalProperties': True, **schema})\n",
-        ),
-    ),
-}
+CORRECTED: dict[str, tuple[tuple[str, str, str], ...]] = {"dtctl": (), "dtd": ()}
 
 
 def mixed_build(workspace: Workspace, others: str, **builds: str) -> str:

@@ -148,6 +148,10 @@ ASKED_OF_A_SHARDED_TREE = (
     "import -p FILES --to deep.files.i",
     "log guessed --removed",
     "prepare --dir PREPARED --in-place --etcd db1 db2 db3",
+    "log ordered",
+    "untrack none",
+    "forget --versions --yes guessed",
+    "group set 1 history-bytes-max=32MiB",
 )
 # The second command lists the first one's transaction only until the coordinator's next tick.
 ASKED_ACROSS = ("txn -|then put a.across 1\nput across 1", "transactions")
@@ -183,10 +187,12 @@ ROUTES = (
     "GET /v1/history/web/k",
     "DELETE /v1/keys/web/k",
     "DELETE /v1/keys/web/",
-    "DELETE /v1/keys/web/?recursive",
+    "DELETE /v1/keys/web",
+    "DELETE /v1/keys/web?recursive",
     "GET /v1/cluster",
     "GET /v1/locks/",
     "GET /v1/sessions",
+    'POST /v1/sessions {"do":"open","ttl_ms":36000000}',
     "GET /v1/quotas/",
     'POST /v1/cluster/leader {"group":1,"dry_run":true}',
     'POST /v1/cluster/members {"group":1,"do":"demote","node":3,"dry_run":true}',

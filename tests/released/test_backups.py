@@ -85,15 +85,6 @@ def test_the_released_dtctl_never_saves_a_topic_without_its_messages(
     check(any(name.endswith(".msg") for name in os.listdir(path)), "the messages are saved")
 
 
-def test_the_released_dtctl_does_not_leave_out_groups_unnoticed(workspace: lib.Workspace) -> None:
-    cluster = lib.Cluster(workspace).start()
-    cluster.ctl("group", "add", "104", "--voters", "2")
-    cluster.ctl("--group", "104", "put", "k", "far")
-    node, folder = cluster.nodes[1], os.path.join(workspace.path, "all")
-    release.ctl(node.endpoint, "snapshot", "save", "--all", folder)
-    check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-104.snapshot"])
-
-
 def test_a_released_node_with_a_backup_does_not_count_among_empty_ones(
     workspace: lib.Workspace,
 ) -> None:

@@ -45,9 +45,6 @@ UNGUARDED_CASES = (
     "partition_publish",
 )
 
-# These parameters can be left out, but None is refused.
-NOT_NONE = r"default (If.compare within|\S+compare_and_set (expected|version)) None"
-
 # Prints what the package exports, with the methods of its classes and the members of its objects.
 JS_NAMES = """
 const exported = await import(process.argv[1]);
@@ -133,7 +130,7 @@ def test_todays_python_package_has_the_released_names_and_parameters(_workspace:
     )
     check("keyword Store.put value" in released, "the interface was read")
     check_equal(
-        sorted(line for line in released - today if not re.match(f"required |{NOT_NONE}", line)),
+        sorted(line for line in released - today if not line.startswith("required ")),
         [],
         "missing today",
     )

@@ -34,7 +34,7 @@ def _check_went_round(node: Node) -> None:
 
 
 def test_data_closed_in_order_opens_whole_and_back_again(workspace: Workspace) -> None:
-    node = release.node(workspace, groups="1,5", **SMALL)
+    node = release.node(workspace, groups="1,5", past_age="0", **SMALL)
     contents = Contents(node)
     contents.fill()
     contents.load()

@@ -9,15 +9,8 @@ from lib import Node, Workspace, check, check_equal
 
 # These work differently at the next level, or have new flags.
 CHANGED = (
-    "put --keep-ttl --ttl 10h kept-ttl 1",
-    "group add 20",
-    "mount twenty 20",
-    "put twenty.k 1",
-    "rm twenty.k",
-    "unmount twenty",
-    "queue add q.t gone",
-    "queue rm q.t gone --yes",
-    "rm conf --all --yes",
+    "put -s numbered- 1",
+    "forget --versions --yes conf",
     "move-subtree a --to parent",
 )
 

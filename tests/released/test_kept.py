@@ -11,9 +11,12 @@ import kept
 import kept_level_12
 import kept_outside
 import kept_sharded
+import kept_undo
 import release
 from contents import GONE, GROUPS, NOT_FOUND, PRODUCED, RENAMES, TOPIC_IDS
 from contents import Contents, check_enforced, digests
+from helpers import journal
+from helpers.backups import restored_node
 from lib import Node, Skipped, Workspace, check, check_equal, leave_out, main, run, until
 
 # Today's restore ends sessions, and marks the lost indexes in kept versions. These digests differ from the releases' own
@@ -45,6 +48,7 @@ RESTORED_TODAY: dict[str, dict[str, str]] = {
         "saved 1": "1fd0e8916386cbc2",
         "saved 103": "17818cde7deb4eef",
     },
+    "0.7.0": {},
 }
 
 
@@ -264,6 +268,38 @@ def test_a_kept_attribute_decides_whether_render_shows_old_lines(workspace: Work
     check_equal(
         shows("public", "value old", "other"), [False, True], "a file whose past is forgotten"
     )
+
+
+@release.only_if(release.since("0.7.0"))
+def test_the_kept_past_and_the_shipped_log_have_each_moment(workspace: Workspace) -> None:
+    moments = kept.unpack(workspace)["moments"]
+    node, backups = kept_undo.start(workspace), Path(workspace.path, kept_undo.FOLDER, "backups")
+    for value, moment in moments.items():
+        check_equal(node.ctl("get", "--at", moment, "shop.k").text, value)
+        restored, _ = restored_node(workspace, backups, "--until", moment)
+        check_equal(restored.ctl("get", "shop.k").text, value, "restored")
+    check("hunter2" not in node.ctl("log", "secret", code=None).text, "the erasure holds")
+    rows = node.ctl("group", "show", "1", "-o", "json").records()
+    (limit,) = [row["value"] for row in rows if row["setting"] == "sessions-max"]
+    check_equal(int(limit), kept_undo.SESSIONS_MAX, "the group's own limit")
+
+
+@release.only_if(release.since("0.7.0"))
+def test_kept_markers_still_have_their_results(workspace: Workspace) -> None:
+    kept.unpack(workspace)
+    node = kept_undo.start(workspace)
+    for name in ("early", "late"):
+        answer = kept_outside.count(node, name, 7).json()
+        check_equal((answer["repeated"], answer["results"]), (True, [{"sum": 1}]), name)
+
+
+@release.only_if(release.since("0.7.0"))
+def test_a_kept_journal_and_an_interrupted_commit_lose_nothing(workspace: Workspace) -> None:
+    kept.unpack(workspace)
+    journal.contents(kept_undo.start_journal(workspace))
+    rows, log = kept_outside.run_sql(workspace, "SELECT text FROM notes;", folder=kept_undo.FOLDER)
+    check_equal(rows, ["committed"])
+    check("resumes from its own files" in log, log)
 
 
 if __name__ == "__main__":

@@ -121,6 +121,26 @@ PROBES: dict[str, tuple[tuple[str, ...], Callable[[bytes], Iterable[int]]]] = {
         ("outside/public.attribute", "outside/secret.attribute"),
         _first_version(rb"^(public [0-9a-f]{16}|secret)$"),
     ),
+    "data directory while": (("undo/journal/identity",), lambda data: [_u32(data, 8)]),
+    "record in the journal": (("undo/journal/journal/*.log",), _first_version(rb"last")),
+    "permit of": (
+        ("undo/permit/create-permit",),
+        lambda data: map(int, re.findall(rb"^permit (\d+) ", data)),
+    ),
+    "piece of the log": (("undo/backups/*.log/*.piece",), _matches(rb"^DTLOGPCE(.)")),
+    "value of a numbered marker with": (
+        ("undo/node/groups/1/snapshots/*.snapshot",),
+        lambda data: [2] if re.search(rb"0{19}7 [0-9a-f]{32} d 000 000 00000\x92", data) else [],
+    ),
+    "the SQLite demo's files": (
+        ("undo/sqlite/groups/1/machine/changes", "undo/sqlite/groups/1/machine/checksums"),
+        _first_version(rb"[^\0]"),
+    ),
+    "id of the last erasure": (("undo/node/groups/1/log/erased",), _first_version(rb"^.{8}\Z")),
+    "tree that has its own": (
+        ("undo/node/groups/1/snapshots/*.snapshot",),
+        lambda data: _matches(rb"^DTKVSNAP(.)")(_body(data)),
+    ),
     "address book": (("cluster/seeded/addresses",), _matches(rb"^DTADDR\0\0(.)")),
     "times of quiet groups": (("sharded/group_times",), _matches(rb"DTTIMES\0(.)")),
     "message file": (("node/groups/1/topics/*.msg", "saved/*.msg"), lambda data: [_u32(data, 28)]),
@@ -131,7 +151,7 @@ def test_the_kept_data_has_each_format_of_the_release(workspace: Workspace) -> N
     kept.unpack(workspace)
     folder = Path(workspace.path)
     page = Path(ROOT, "docs/internals/ARCHITECTURE.md").read_text("utf-8")
-    rows = re.findall(r"^\| ([^|]+) \| (\d+) \| ([0-9a-f]{7,8}) \|", page, re.M)
+    rows = re.findall(r"^\| ([^|]+) \| (\d+)[^|]* \| ([0-9a-f]{7,8}) \|", page, re.M)
     rows = [row for row in rows if release.COMMITS[release.VERSION].startswith(row[2])]
     check(rows, f"the table has formats of {release.VERSION}")
     for name, version, _ in rows:

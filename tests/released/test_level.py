@@ -1,14 +1,11 @@
 """What the released version does not know is refused while it runs on one member, and never makes replicas differ."""
 
-import json
-
 import release
 from clusters import lead, levels
-from helpers.console import Http
 from helpers.journal import GROUPS, contents, kill_under_load
 from lib import Cluster, Workspace, check, check_equal, run, until
 
-NEW = ("group", "set", "1", "sessions-max=500")  # It needs a level that the release lacks.
+NEW = ("level", "raise")  # It needs a level that the release lacks.
 
 
 def _switch(cluster: Cluster, number: int, build: str) -> None:
@@ -25,10 +22,9 @@ def test_new_entries_wait_for_the_last_released_node(workspace: Workspace) -> No
     old = cluster.nodes[3]
     old.build = release.BUILD
     cluster.start()
-    for leader, cause in ((3, "and no others"), (1, "node 3")):
-        lead(cluster, leader)
-        ran = cluster.ctl(*NEW, code=None)
-        check(ran.code != 0 and cause in ran.err, ran)
+    lead(cluster, 1)
+    ran = cluster.ctl(*NEW, code=None)
+    check(ran.code != 0 and "node 3" in ran.text + ran.err, ran)
     cluster.settle()
 
     _switch(cluster, 3, workspace.build)
@@ -42,35 +38,16 @@ def test_new_entries_wait_for_the_last_released_node(workspace: Workspace) -> No
     cluster.ctl("put", "k", "1")
 
 
-def test_a_released_leader_serves_the_numbered_takes_of_a_new_node(workspace: Workspace) -> None:
-    cluster = Cluster(workspace, console="tcp://127.0.0.1:*")
-    cluster.nodes[3].build = release.BUILD
-    cluster.start()
-    lead(cluster, 3)
-    cluster.ctl("topic", "add", "t")
-    http = Http(cluster.nodes[1])
-    for offset, wait_ms in enumerate((0, 5000)):
-        cluster.ctl("publish", "t", "job")
-        body = json.dumps({"do": "take", "wait_ms": wait_ms}).encode()
-        url = f"/v1/jobs/t/q?once=once/me&sequence={offset + 1}"
-        taken = http.ask("POST", url, body, {"Content-Type": "application/json"}).json()
-        check_equal([item["offset"] for item in taken["items"]], [offset])
-
-
-def test_the_release_refuses_a_journal_until_it_is_replayed(workspace: Workspace) -> None:
-    node = workspace.node(start=False, groups=f"1-{GROUPS}")
-    node.build = release.BUILD
-    node.start().stop()
-    node.build = workspace.build
-    kill_under_load(node.start(journal="always"))
-    node.build = release.BUILD
-    node.start(wait=False).wait_log("newer format version", node.log_start)
-    node.kill()
-    node.build = workspace.build
-    before = contents(node.start(journal="always"))
-    node.stop()
-    node.build = release.BUILD
-    check_equal(contents(node.start()), before)
+def test_each_version_replays_the_journal_of_the_other(workspace: Workspace) -> None:
+    node = workspace.node(start=False, groups=f"1-{GROUPS}", journal="always")
+    for writer, reader in (release.BUILD, workspace.build), (workspace.build, release.BUILD):
+        node.build = writer
+        kill_under_load(node.start())
+        node.build = reader
+        contents(node.start())
+        for group in range(1, GROUPS + 1):
+            node.ctl("-g", str(group), "rm", "last")
+        node.stop()
 
 
 def test_an_upgraded_cluster_keeps_its_level_until_it_is_raised(workspace: Workspace) -> None:
@@ -117,11 +94,8 @@ def test_a_released_founder_that_arrives_too_late_waits_for_its_upgrade(
     for number in (1, 2):
         cluster.nodes[number].start(wait=False)
     cluster.ctl("put", "k", "1")
-    until(
-        lambda: cluster.ctl(*NEW, code=None).code == 0,
-        "two founders use a new feature",
-        period_s=0.2,
-    )
+    level = cluster.nodes[cluster.leader()].ctl("status", "-o", "json").record()["level"]
+    check_equal(level, levels(workspace.node("alone"))[1], "the level of two founders")
     late = cluster.nodes[3]
     late.build = release.BUILD
     late.start(wait=False)

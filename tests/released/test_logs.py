@@ -20,6 +20,7 @@ FLAGS = {
     "0.4.0": "splices_types carries_marks has_many_rates has_timer_turns voids_sessions",
     "0.5.0": "has_level_13",
     "0.6.0": "has_level_13",
+    "0.7.0": "",
 }
 
 
@@ -74,7 +75,7 @@ def test_the_sharded_cluster_opens_whole_while_a_node_is_dead(workspace):
             endpoint = cluster.service[2]
             check_equal(logs.keys(endpoint, group), told["keys"][group], f"the keys of {group}")
             state = cluster.nodes[2].ctl("--group", group, "status", "-o", "json").record()
-            check_equal(state["level"], 12, f"the level of {group}")
+            check_equal(state["level"], 13, f"the level of {group}")
             cluster.ctl("--group", group, "put", "today", "1")
         cluster.ctl("put", "eu.orders.today", "behind the mount point")
         cluster.ctl("export", "imported", "exported")

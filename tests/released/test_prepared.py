@@ -24,6 +24,11 @@ class Prepared:
         )
         self.folders = [Path(workspace.path, "cluster", host) for host in hosts]
         self.running = {}
+        for folder in self.folders:
+            run(
+                [workspace.program("dtd", release.BUILD), "--create", "--config=dtd.zpl"],
+                cwd=folder,
+            )
 
     def stop(self, folder, program="dtd"):
         if process := self.running.pop((folder, program), None):
@@ -70,7 +75,7 @@ def test_fresh_folders_create_their_cluster_once(workspace: Workspace) -> None:
     cluster.check_gateway()
     for folder in cluster.folders:
         cluster.stop(folder)
-        check(not (folder / "create-permit").exists(), "the permit is used up")
+        check(not (folder / "node/create-permit").exists(), "the permit is used up")
         shutil.rmtree(folder / "node")
     for folder in cluster.folders:
         cluster.start(folder, workspace.build)

@@ -28,6 +28,7 @@ SCRIPTS = {
     "backup_stream": "verified_and_restored",
     "first_use": "take_p",
     "zmq_api": "come_back|long_poll|happens_once",
+    "undo": "lost_index|follows_moves|in_the_way|former_name|http_takes",
     "removals": "from_above|parent_has_gone",
 }
 # These run instead with DT_ALL.
@@ -110,9 +111,7 @@ def test_programs_built_for_the_released_libraries_run_with_todays(workspace: Wo
     )
 
 
-def test_a_released_program_with_a_node_in_it_runs_after_its_upgrade_step(
-    workspace: Workspace,
-) -> None:
+def test_a_released_program_with_a_node_in_it_runs(workspace: Workspace) -> None:
     install, program = install_libraries(workspace), os.path.join(workspace.path, "embedded")
     source = os.path.join(copy_source(workspace), "demos/embedded/embedded.c")
     libraries = (

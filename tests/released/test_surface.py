@@ -5,14 +5,10 @@ import surface
 from lib import ROOT, Workspace, check, leave_out, main
 
 # Lines that have changed on purpose, with an upgrade step in the changelog.
-CORRECTED: set[str] = {"flag dtctl snapshot --all", "gateway setting insecure = warn"}
-CORRECTED |= {
-    "http DELETE /v1/keys/web/: 409 application/json",
-    "http DELETE /v1/keys/web/?recursive: 204 text/plain",
-}
+CORRECTED: set[str] = set()
 
 # Defaults that have changed in the same way. The old values can still be set.
-OLD_DEFAULTS = {"insecure": "warn"}
+OLD_DEFAULTS: dict[str, str] = {}
 CORRECTED |= {f'setting {name} = "{value}" by default' for name, value in OLD_DEFAULTS.items()}
 
 

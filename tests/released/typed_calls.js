@@ -13,13 +13,8 @@ const [released, today, endpoint] = process.argv.slice(2);
 const ts = createRequire(`${released}/`)('typescript/sync');
 
 // Refusals that are on purpose, and have an upgrade step in the changelog.
-const CORRECTED = [
-  // The release ignored a part of these calls, and warned.
-  /^unknown option|contradict each other|cannot compare|a transaction does not take/,
-  /^option "at" must be 1|cannot keep its ttl/,
-  // A missing value meant "all", or no check.
-  /undefined.* leave .*out|bound of the range is missing|path of a condition is empty/,
-];
+/** @type {RegExp[]} */
+const CORRECTED = [];
 
 // The compiler gives the types of these values, and running the function gives the values.
 const PROBE = `

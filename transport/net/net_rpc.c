@@ -59,7 +59,7 @@ void net_on_rpc (net_t *self, const net_client_t *client, const protocol_request
     net_rpc_t *rpc = atomic_load (&self->common->rpc);
     uint16_t number = 0;
     msgpack_slice_t payload = {0};
-    // A node before 0.6.0 answers all nodes with UNKNOWN_OPERATION.
+    // A calling node takes UNKNOWN_OPERATION for the answer of an unsupported version.
     const int no_handler = self->call ? NET_RPC_NO_HANDLER : DT_ERR_UNKNOWN_OPERATION;
     if (!rpc) {
         net_refuse (self, client, request->id, no_handler, s_no_handler);

@@ -38,7 +38,6 @@ enum {
     PROTOCOL_GROUP_DISCARD = 1,      // Flag of group_remove: delete the log and the snapshots.
     PROTOCOL_GROUP_LIST_REMOVED = 1, // Flags of group_list: include the groups that were removed,
     PROTOCOL_GROUP_LIST_CATALOG = 2, // or list the hidden groups instead (only in node calls).
-    // Release 0.6.0 also sends the flag 4, which is ignored.
 };
 
 // Parts of prepare and group_add: a list of node ids, and where a node is; succeeds: whose place it is to

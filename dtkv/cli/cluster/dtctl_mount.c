@@ -44,14 +44,6 @@ static void s_show (dtctl_t *self, dt_bytes_t path, const char *what, uint32_t g
     dtctl_output_end (self->out);
 }
 
-static void s_warn (const dtctl_t *self, const dt_result_t *result)
-{
-    if (result && result->message.bytes > 0) {
-        dtctl_complain ("warning: %s: %.*s", self->args.arguments[0], (int) result->message.bytes,
-                        (const char *) result->message.data);
-    }
-}
-
 // Report the subtrees in dispute, or with a group only the one at this path. False if there is none.
 static bool s_tell_disputes (dtctl_t *self, dt_bytes_t path, uint32_t group)
 {
@@ -199,7 +191,6 @@ static int dtctl_mount (dtctl_t *self)
     } else if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("mount", path, code, &result);
     } else {
-        s_warn (self, result);
         admin_mounts_update_catalog (self->client);
         s_show (self, path, "lives in group", (uint32_t) group);
     }
@@ -268,7 +259,6 @@ static int dtctl_unmount (dtctl_t *self)
         }
         return dtctl_fail_free ("unmount", path, code, &result);
     }
-    s_warn (self, result);
     if (result->operation == DT_OPERATION_GET) {
         dtctl_complain ("note: this is not a mount point, so nothing was changed");
     }

@@ -38,7 +38,6 @@ msgpack_cursor_t client_list_groups (const dt_result_t *page)
     return cursor;
 }
 
-// A node of 0.6.0 refuses a request with a moment.
 int client_list_across (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
                         const dt_bytes_t *moment, const dt_call_options_t *options,
                         dt_result_t **result_p)

@@ -2,11 +2,6 @@
 //
 // Fencing tokens are indexes, and each group counts its own. A move of a subtree raises the target's
 // index by itself. A mount or unmount changes only one group, so the client has to do it.
-//
-// From feature level 13, the new group skips ahead and keeps its history. Below it, only raise_index can do
-// that. A raise discards the group's history, which programs do not expect of a mount. So it is done only if
-// the new group is empty, or if the former group's index has leapt, as in a revival, whose repairs are forced
-// mounts and unmounts.
 
 #ifndef CLIENT_HANDOVER_H
 #define CLIENT_HANDOVER_H
@@ -27,21 +22,13 @@ typedef struct {
     uint32_t to;         // The group that is about to get it.
 } client_handover_t;
 
-// The feature level of `to`; 0 if it does not answer.
-uint64_t client_handover_level (const client_handover_t *self);
-
 // Find an index above all that `from` has given out. If `may_be_gone`, a group that does not answer is
 // assumed to have gone as far as a revival would have taken it. Returns a result code.
 int client_handover_former_index (const client_handover_t *self, bool may_be_gone, uint64_t *index);
 
-// If the index of `from` has leapt, raise that of `to` above it. A failure must not prevent the repair
-// of a tree, so it only sets `warning` to the cause and the remedy.
+// If the index of `from` has leapt, raise that of `to` above it, which discards that group's history. A failure must
+// not prevent the repair of a tree, so it only sets `warning` to the cause and the remedy.
 void client_handover_raise (const client_handover_t *self,
                             char warning[CLIENT_HANDOVER_WARNING_BYTES]);
-
-// If `to` is still empty, give it a range of indexes above `from_index` (docs/design/sharding.md). It has no history to
-// lose then. The mount does not depend on that, but `warning` is set if the two ranges stay near.
-void client_handover_separate (const client_handover_t *self, uint64_t from_index,
-                               char warning[CLIENT_HANDOVER_WARNING_BYTES]);
 
 #endif // CLIENT_HANDOVER_H

@@ -293,17 +293,11 @@ static int s_follow_mounts (dt_list_t *self, uint64_t index, dt_bytes_t after)
     return code;
 }
 
-// Keep the moment of a first page. A node that names none can continue only while nothing is written.
-static int s_note_moment (dt_list_t *self, const dt_result_t *page)
+// Keep the moment of a first page.
+static void s_note_moment (dt_list_t *self, const dt_result_t *page)
 {
     if (self->ranged || !self->keeps_moment || self->moment.bytes > 0) {
-        return DT_SUCCESS;
-    }
-    if (self->started) {
-        return page->index == self->first_index
-                   ? DT_SUCCESS
-                   : client_refuse (DT_COMPACTED, "the store has changed during the listing; list "
-                                                  "again, or upgrade the nodes to 0.7.0");
+        return;
     }
     msgpack_cursor_t cursor = client_cursor_of (page);
     (void) client_cursor_enter (&cursor, 6);
@@ -312,7 +306,6 @@ static int s_note_moment (dt_list_t *self, const dt_result_t *page)
     }
     const msgpack_slice_t moment = msgpack_cursor_bytes (&cursor);
     dt_buffer_append (&self->moment, moment.data, moment.bytes);
-    return DT_SUCCESS;
 }
 
 // Fetch the page after the present one, which stays if that fails.
@@ -347,8 +340,8 @@ static int s_fetch (dt_list_t *self)
         code = DT_MALFORMED;
     }
     if (code == DT_SUCCESS) {
-        code = s_note_moment (self, result);
-        if (code == DT_SUCCESS && s_enters_mounts (self)) {
+        s_note_moment (self, result);
+        if (s_enters_mounts (self)) {
             code = s_follow_mounts (self, result->index, page.after);
         }
         if (code != DT_SUCCESS) {

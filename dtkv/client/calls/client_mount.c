@@ -8,7 +8,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/dt_level.h"
 #include "dtkv/client/calls/client_handover.h"
 #include "dtkv/client/calls/client_mount.h"
 #include "dtkv/client/calls/client_sync.h"
@@ -19,7 +18,6 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
-#include "transport/protocol/protocol_index.h"
 
 enum { HOPS_MAX = 8 }; // mount points below each other
 
@@ -32,7 +30,6 @@ typedef struct {
     uint32_t mounted_on; // if so
     uint64_t made_index; // Of the request that has created the directory, or 0.
     dt_result_t *result; // of the last request
-    char warning[CLIENT_HANDOVER_WARNING_BYTES]; // The message of a success. May be empty.
 } s_mount_t;
 
 typedef struct {
@@ -153,13 +150,6 @@ static int s_begin (s_mount_t *self, dt_client_t *client, dt_bytes_t path,
 
 static int s_end (s_mount_t *self, int code, dt_result_t **result_p)
 {
-    if (code == DT_SUCCESS && self->warning[0] && self->result) {
-        dt_result_t warned = *self->result;
-        warned.message = dt_text (self->warning);
-        dt_result_t *copy = client_result_copy (&warned);
-        dt_result_free (&self->result);
-        self->result = copy;
-    }
     if (result_p) {
         *result_p = self->result;
         self->result = NULL;
@@ -290,28 +280,10 @@ static int s_prepare_again (s_mount_t *self, uint32_t group)
     return code;
 }
 
-static client_handover_t s_handover (const s_mount_t *self, uint32_t from, uint32_t to)
-{
-    return (client_handover_t){.client = self->client,
-                               .path = self->path,
-                               .timeout_ms = self->options.timeout_ms,
-                               .from = from,
-                               .to = to};
-}
-
 // Have the path's next group continue above the indexes of its former one.
 static int s_skip_ahead (s_mount_t *self, uint32_t group, uint64_t former_index)
 {
     return s_ask (self, group, &(s_request_t){DT_OPERATION_MOUNT, 0, true, group, former_index});
-}
-
-// Call this right after s_find. A forced unmount leaves an empty directory in a group whose index has
-// leapt, and an ordinary mount may then take that directory.
-static bool s_takes_over (const s_mount_t *self)
-{
-    return !self->mounted &&
-           ((self->options.flags & DT_RECURSIVE) ||
-            (self->result->code == DT_SUCCESS && self->result->index >= PROTOCOL_INDEX_LEAPT));
 }
 
 static bool s_has_mark_below (const s_mount_t *self, uint32_t group)
@@ -328,7 +300,6 @@ static bool s_has_mark_below (const s_mount_t *self, uint32_t group)
 
 static int s_mount (s_mount_t *self, uint32_t group)
 {
-    const bool takes_over = s_takes_over (self);
     const uint64_t holder_index = self->result->index;
     uint32_t holder;
     bool left = false;
@@ -351,19 +322,11 @@ static int s_mount (s_mount_t *self, uint32_t group)
                          "clients away from it; create the path, and use dtctl move-subtree",
                          group);
     }
-    const client_handover_t handover = s_handover (self, holder, group);
-    const bool can_skip = client_handover_level (&handover) >= DT_LEVEL_SAFE_DEFAULTS;
-    if (!self->mounted && !can_skip) {
-        client_handover_separate (&handover, holder_index, self->warning);
-    }
     // This comes first, so that the directory has no index that the holder could have given out too.
-    code = !self->mounted && can_skip ? s_skip_ahead (self, group, holder_index) : 0;
+    code = self->mounted ? 0 : s_skip_ahead (self, group, holder_index);
     code = code && code != DT_MOVED ? code : s_prepare (self, group, &left);
     if (code) {
         return code;
-    }
-    if (takes_over && !can_skip) {
-        client_handover_raise (&handover, self->warning);
     }
     const s_request_t mount = {.operation = DT_OPERATION_MOUNT,
                                .flags = self->options.flags & (DT_PARENTS | DT_RECURSIVE),
@@ -397,18 +360,19 @@ static int s_hand_back (s_mount_t *self)
 {
     uint32_t holder;
     int code = s_name_holder (self, &holder);
-    const client_handover_t handover = s_handover (self, self->mounted_on, holder);
-    if (code == 0 && client_handover_level (&handover) >= DT_LEVEL_SAFE_DEFAULTS) {
-        uint64_t former = 0;
-        dt_result_free (&self->result);
-        code = client_handover_former_index (&handover, self->options.flags & DT_FORCE, &former);
-        return code ? s_refuse (self, code, "cannot read the index of group %u", self->mounted_on)
-                    : s_skip_ahead (self, holder, former);
+    if (code) {
+        return code;
     }
-    if (code == 0 && (self->options.flags & (DT_FORCE | DT_RECURSIVE))) {
-        client_handover_raise (&handover, self->warning);
-    }
-    return code;
+    const client_handover_t handover = {.client = self->client,
+                                        .path = self->path,
+                                        .timeout_ms = self->options.timeout_ms,
+                                        .from = self->mounted_on,
+                                        .to = holder};
+    uint64_t former = 0;
+    dt_result_free (&self->result);
+    code = client_handover_former_index (&handover, self->options.flags & DT_FORCE, &former);
+    return code ? s_refuse (self, code, "cannot read the index of group %u", self->mounted_on)
+                : s_skip_ahead (self, holder, former);
 }
 
 static int s_unmount (s_mount_t *self)

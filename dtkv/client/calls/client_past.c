@@ -218,7 +218,7 @@ int dt_client_diff_async (dt_client_t *self, dt_bytes_t path, const dt_diff_rang
         place = msgpack_put_array (place, range->after.bytes ? 6 : 5);
         place = client_put_bytes (place, path);
         place = msgpack_put_uint (place, range->from_index);
-        place = msgpack_put_uint (place, client_past_end (range->from_index, range->to_index));
+        place = msgpack_put_uint (place, range->to_index);
         place = msgpack_put_uint (place, client_flags (options));
         place = msgpack_put_uint (place, range->items_max);
         if (range->after.bytes) {

@@ -68,7 +68,7 @@ static int s_read (client_loop_t *self, const dt_result_t *result, protocol_hell
 
 static bool s_is_too_old (msgpack_slice_t version)
 {
-    return version.bytes > 3 && memcmp (version.data, "0.", 2) == 0 && version.data[2] < '6' &&
+    return version.bytes > 3 && memcmp (version.data, "0.", 2) == 0 && version.data[2] < '7' &&
            version.data[3] == '.';
 }
 

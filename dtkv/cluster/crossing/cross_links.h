@@ -35,7 +35,7 @@ bool cross_links_is_silent (const cross_links_t *self, uint32_t group);
 bool cross_links_resume (cross_links_t *self);
 
 // Ask a node which of a run of ids its coordinator still works on, and append those to `running`.
-// A node that is silent, or older than 0.6.0, confirms none.
+// A silent node confirms none.
 void cross_links_ask_running (cross_links_t *self, uint32_t node, const dt_buffer_t *ids,
                               dt_buffer_t *running);
 

@@ -382,10 +382,6 @@ static void s_judge (s_case_t *self)
                          (question->kind == HOME_MOUNT && self->here.mount_bytes != HOME_NONE);
     if (question->kind == HOME_WRITE) {
         s_judge_write (self);
-    } else if (question->kind == HOME_SKIP) {
-        if (!self->here.can_skip) { // The group would mount itself.
-            s_refuse (self, DT_ERR_BAD_CHANGE, "already lives in group %" PRIu32, question->group);
-        }
     } else if (question->kind == HOME_PREPARE) {
         s_judge_strays (self, question->group, &self->here);
     } else if (!is_void && (question->kind == HOME_UPROOT || question->kind == HOME_PRUNE)) {

@@ -23,7 +23,6 @@ typedef enum {
     HOME_WRITE,   // May data be added at the path?
     HOME_PREPARE, // May its directory be made, so that the group can be mounted there?
     HOME_MOUNT,
-    HOME_SKIP, // A mount that only makes the group skip ahead of the path's former one.
     HOME_UNMOUNT,
     HOME_UPROOT, // May a team remove the path, rename it or make it temporary?
     HOME_PRUNE,  // May it do that to the paths below?
@@ -61,7 +60,7 @@ typedef struct {
     uint64_t leader;          // As far as the node knows; or 0.
     uint64_t is_led;          // The node leads the group, so the rest is set.
     uint64_t is_tree;         // False if it runs the state machine of an application.
-    uint64_t has_level;       // It exchanges figures about quotas. Nodes of 0.6.0 read this.
+    uint64_t unused;          // It keeps the others in their places on the wire.
     uint64_t mount_bytes;     // The mount point at or above the path,
     uint64_t mount_group;     // and where it leads.
     uint64_t quota_bytes;     // The highest quota that is set in the group and counts the path,
@@ -72,7 +71,7 @@ typedef struct {
     uint64_t is_changing;     // An unmount of the path may be on its way into the log.
     uint64_t is_directory;    // The group has a directory or a topic at the path.
     uint64_t unmounted_bytes; // The highest path with no mount point at or below it.
-    uint64_t can_skip;        // It is at feature level 13. Nodes of 0.6.0 leave this out.
+    uint64_t can_skip;        // It is at feature level 13. Only nodes of 0.7.0 read this.
 } home_sight_t;
 
 typedef struct {

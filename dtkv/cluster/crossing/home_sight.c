@@ -123,7 +123,6 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
         sight->mount_bytes = mount->path_bytes;
         sight->mount_group = mount->group;
     }
-    sight->has_level = tree->quotas->knows_disk;
     sight->can_skip = tree->has_level_13;
     sight->clear_bytes = s_clear_bytes (&tree->quotas->items, &tree->mounts, job->path);
     sight->unmounted_bytes = s_clear_bytes (&(dt_ranked_t){0}, &tree->mounts, job->path);
@@ -186,11 +185,7 @@ static bool s_read (const dt_buffer_t *body, size_t path_bytes, home_sight_t *si
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body->data, body->bytes);
     for (size_t i = 0; i < NUMBERS; i++) {
-        msgpack_cursor_t ahead = cursor;
-        numbers[i] = msgpack_cursor_uint (&ahead);
-        const bool is_left_out = i == NUMBERS - 1 && ahead.rc != 0;
-        numbers[i] = is_left_out ? 0 : numbers[i];
-        cursor = is_left_out ? cursor : ahead;
+        numbers[i] = msgpack_cursor_uint (&cursor);
     }
     memcpy (sight, numbers, sizeof numbers);
     const uint64_t lengths[] = {sight->mount_bytes, sight->quota_bytes, sight->bound_bytes,

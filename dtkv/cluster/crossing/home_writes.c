@@ -216,9 +216,11 @@ static void s_judge_mount (s_judge_t *self, const dtkv_request_t *request)
         return;
     }
     if (self->operation == PROTOCOL_MOUNT) {
-        const bool skips =
-            request->subtree.former_index > 0 && request->subtree.target == self->writes->group_id;
-        question.kind = skips ? HOME_SKIP : HOME_MOUNT;
+        if (request->subtree.former_index > 0 &&
+            request->subtree.target == self->writes->group_id) {
+            return; // It only makes the group skip ahead of the path's former one.
+        }
+        question.kind = HOME_MOUNT;
         question.target = request->subtree.target;
         question.scope_bytes = scope;
     }

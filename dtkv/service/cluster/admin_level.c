@@ -7,8 +7,8 @@
 #include "transport/protocol/protocol_settings.h"
 
 // The last release, and the highest level that it knows.
-#define LAST_RELEASE "0.6.0"
-enum { LAST_RELEASE_LEVEL = 12 };
+#define LAST_RELEASE "0.7.0"
+enum { LAST_RELEASE_LEVEL = 13 };
 
 const char *admin_level_oldest_version (admin_needs_t needs, const char *version)
 {

@@ -177,7 +177,7 @@ dt_bytes_t document_put_expected (document_lookup_t *lookup, dt_bytes_t path, dt
     return value;
 }
 
-// The node has the same rule, but not below feature level 13, and not for a write that also sets a mark.
+// The node has the same rule, but not for a write that also sets a mark.
 static int s_put_one (service_caller_t *caller, dt_bytes_t path, dt_bytes_t *value,
                       dt_buffer_t *buffer)
 {

@@ -205,10 +205,10 @@ export class Nodes {
         return;
       }
       const [, , , node, , limits, groups, version] = reply.body;
-      if (/^0\.[1-5]\./.test(toText(version))) {
+      if (/^0\.[1-6]\./.test(toText(version))) {
         this.disconnected(
           link,
-          'the node is older than 0.6.0, the oldest supported version: upgrade it',
+          'the node is older than 0.7.0, the oldest supported version: upgrade it',
         );
         return;
       }

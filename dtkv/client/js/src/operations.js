@@ -98,8 +98,7 @@ function moment(value) {
 }
 
 /**
- * The ends of a diff. If one is marked, both are. A node of 0.6.0 refuses a marked end, but would answer that nothing
- * has changed since a marked start.
+ * The ends of a diff. If one is marked, both are.
  * @param {number | Date} from @param {number | Date} to @param {boolean} isMarked
  */
 function period(from, to, isMarked = from instanceof Date || to instanceof Date) {

@@ -52,8 +52,7 @@ function unlessEmpty(error) {
  * @typedef {{ items: any[], listed: any[], count: number, next: Uint8Array | null, index: number, moment?: Uint8Array }} Page
  */
 
-const CHANGED =
-  'the store has changed during the listing; list again, and upgrade nodes before 0.7.0';
+const CHANGED = 'the store has changed during the listing; list again';
 const COUNT_ATTEMPTS = 5;
 const DESCRIBE_MS = 2000; // a listing waits so long for a mounted group, and half as long after each failure
 const SEMAPHORE = 2;
@@ -323,9 +322,6 @@ export class Store extends WithMethods {
       /** @type {Operation<any>['read']} */
       const withMoment = (reply, code, index, encoding) => {
         if (across && reply.length < 5) return undefined;
-        if (hasMoment && before && !before.moment && index !== before.index) {
-          throw new DongtingError(codes.COMPACTED, CHANGED);
-        }
         const [moment, first] = [before?.moment ?? reply[5], before?.index ?? index];
         return { ...read(reply, code, index, encoding), index: first, moment, listed: reply[0] };
       };

@@ -339,9 +339,9 @@ class Links:
             failure = f"the handshake failed with code {reply.code}: {why}"
             self.closed_by(link, failure, reply.code == PROTOCOL_VERSION, reply.reason)
             return
-        if re.match(r"0\.[1-5]\.", to_text(reply.body[7])):
+        if re.match(r"0\.[1-6]\.", to_text(reply.body[7])):
             self.closed_by(
-                link, "the node is older than 0.6.0, the oldest supported version: upgrade it", True
+                link, "the node is older than 0.7.0, the oldest supported version: upgrade it", True
             )
             return
         link.state = READY

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from .engine import Engine, Options
 
 DESCRIBE_S = 2.0  # a listing waits so long for a mounted group, and half as long after each failure
-CHANGED = "the store has changed during the listing; list again, and upgrade nodes before 0.7.0"
+CHANGED = "the store has changed during the listing; list again"
 
 
 class Position(NamedTuple):
@@ -29,7 +29,7 @@ class Position(NamedTuple):
 
     path: bytes
     after: Optional[bytes] = None
-    moment: Optional[bytes] = None  # of the first page, if the node has named one
+    moment: Optional[bytes] = None  # of the first page, unless the listing has a range
     first_at: int = 0  # the index of that page
 
     def join(self, name: bytes) -> bytes:
@@ -178,8 +178,6 @@ class Listing:
 
         def read(reply: Reply) -> Tuple[Page, Position]:
             named = moment or (reply.body[5] if len(reply.body) > 5 else None)
-            if first_at and not (moment or at) and reply.at != first_at:
-                raise error_of(COMPACTED, CHANGED, do.to_text(path))
             return page.read(reply), Position(path, after, named, first_at or reply.at)
 
         request = Request(page.operation, page.body, read, places=page.places, reads=True)

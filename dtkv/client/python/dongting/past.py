@@ -86,8 +86,6 @@ async def _diff(
     """The last reply, and if that is a success the items of all parts. Several parts may have the same path."""
     items: List[Any] = []
     parts: List[List[Any]] = [[top, 0, b""]]
-    # A node of 0.6.0 refuses a marked end, but would answer that nothing has changed since a marked start.
-    ends = ends[0], ends[1] or PAST_INDEX
     for path, group, ticket in parts:
         after = None
         while True:

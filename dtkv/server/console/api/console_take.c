@@ -40,14 +40,6 @@ typedef struct {
 
 static const dt_call_options_t s_without_session = {.no_session = true};
 
-// A leader of version 0.6.0 refuses names. Returns whether to ask again, without one.
-static bool s_drop_name (s_poll_t *self, int code)
-{
-    const bool drops = code == DT_CLIENT_REQ_ERROR && self->name != 0;
-    self->name = drops ? 0 : self->name;
-    return drops;
-}
-
 static int s_note_take (s_poll_t *self, int code, const dt_result_t *result)
 {
     if (code != DT_SUCCESS || !dt_result_taken (result, &self->taken)) {
@@ -287,8 +279,7 @@ static void s_on_take (void *argument, const dt_result_t *result)
         s_on_page (argument, &page);
     } else if (code == DT_SUCCESS) {
         s_listen (self);
-    } else if (s_drop_name (self, code) ||
-               console_wait_is_for_move (self->call, result, self->deadline_ms)) {
+    } else if (console_wait_is_for_move (self->call, result, self->deadline_ms)) {
         s_register (self->call);
     } else {
         s_answer_none (self, code, result);
@@ -329,7 +320,6 @@ void console_take (console_call_t *call)
     self.name = console_once_name (call);
     if (wait_ms == 0) {
         int code = s_take (&self);
-        code = s_drop_name (&self, code) ? s_take (&self) : code;
         code = s_note_take (&self, code, call->result);
         if (code == DT_SUCCESS && !client_narrow_to_page (call->result)) {
             dt_result_free (&call->result);
