@@ -276,6 +276,8 @@
        "the oldest kept version is taken for one that was trimmed")                                \
     X (RAISE_KEEPS_PAST, "raise-keeps-past",                                                       \
        "indexes from before raise_index do not count as compacted")                                \
+    X (SEQUENCE_RESTARTS, "sequence-restarts",                                                     \
+       "a directory that is made again gives out its sequential names again")                      \
     X (HISTORY_LOSS_UNNOTICED, "history-loss-unnoticed",                                           \
        "a saved history claims changes that were dropped while it was written")                    \
     X (TOPIC_SNAPSHOT_EARLY, "topic-snapshot-early",                                               \

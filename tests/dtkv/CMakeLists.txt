@@ -53,6 +53,12 @@ dt_test (test_dtkv_raise_index
 target_compile_definitions (test_dtkv_raise_index PRIVATE DT_PLANTED_BUGS)
 add_test (NAME dtkv_planted_raise-keeps-past COMMAND test_dtkv_raise_index)
 set_tests_properties (dtkv_planted_raise-keeps-past PROPERTIES ENVIRONMENT DT_PLANTED=raise-keeps-past)
+dt_test (test_dtkv_sequence
+    SOURCES test_dtkv_sequence.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/ops/dtkv_put.c
+    LINK dt_kv_model)
+target_compile_definitions (test_dtkv_sequence PRIVATE DT_PLANTED_BUGS)
+add_test (NAME dtkv_planted_sequence-restarts COMMAND test_dtkv_sequence)
+set_tests_properties (dtkv_planted_sequence-restarts PROPERTIES ENVIRONMENT DT_PLANTED=sequence-restarts)
 dt_test (test_dtkv_put_imported SOURCES test_dtkv_put_imported.c LINK dt_kv_model)
 dt_test (test_dtkv_types SOURCES test_dtkv_types.c LINK dt_kv_model)
 dt_test (test_dtkv_history_seek SOURCES test_dtkv_history_seek.c LINK dt_kv_model)

@@ -2,14 +2,22 @@
 
 #include <string.h>
 
+#include "base/dt_planted.h"
 #include "dtkv/core/modules/quotas/dtkv_quota.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "raft/session/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_index.h"
 
-enum { NUMBER_BYTES = 20 }; // of a uint64_t in decimal, with zeros in front
+enum {
+    NUMBER_BYTES = 20, // of a uint64_t in decimal, with zeros in front
+    SIBLINGS_MAX = 64, // So many names of another form may lie above the highest number.
+};
+
+// The counter does not follow a name above this, which was not made by a counter.
+constexpr uint64_t NUMBER_MAX = UINT64_C (1) << 53;
 
 // Create the directories from `have` bytes of the path's parent on, one segment after the other.
 static dtkv_directory_t *s_create_parents (dtkv_context_t *self, const dtkv_path_t *path,
@@ -117,8 +125,67 @@ static int s_create_below (dtkv_context_t *self, const dtkv_path_t *path, uint32
     return dtkv_reply_nil (self, code);
 }
 
-// Create a node of which the name ends in the number of its creation among its siblings: unique and
-// rising, unless somebody took the name by hand.
+// The highest number among the children that are named like `base` and a number; or 0.
+static uint64_t s_highest_sibling (const dtkv_directory_t *parent, const dtkv_path_t *base)
+{
+    const size_t bytes = dtkv_path_name_bytes (base);
+    dt_buffer_t bound = {0};
+    dt_buffer_append (&bound, dtkv_path_name (base), bytes);
+    dt_buffer_printf (&bound, "%0*llu", NUMBER_BYTES, (unsigned long long) NUMBER_MAX);
+    dtkv_position_t at;
+    (void) dtkv_order_find (&parent->children, bound.data, bound.bytes, &at);
+    dt_buffer_deinit (&bound);
+    for (int i = 0; i < SIBLINGS_MAX && dtkv_order_back (&parent->children, &at); i++) {
+        const dtkv_node_t *node = dtkv_order_at (&parent->children, at);
+        const uint8_t *name = dtkv_node_name (node);
+        if (node->name_bytes < bytes || memcmp (name, dtkv_path_name (base), bytes) != 0) {
+            break;
+        }
+        uint64_t number = 0;
+        size_t end = bytes;
+        for (; end < node->name_bytes && name[end] >= '0' && name[end] <= '9'; end++) {
+            number = number * 10 + (name[end] - '0');
+        }
+        if (end == node->name_bytes && end == bytes + NUMBER_BYTES) {
+            return number;
+        }
+    }
+    return 0;
+}
+
+// Whether anything was ever removed from a directory above this one.
+static bool s_may_have_existed (const dtkv_directory_t *directory)
+{
+    while ((directory = directory->node.parent)) {
+        if (directory->child_version > directory->children.nodes) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Numbers may have been given out that the directory does not know of: in an earlier directory at its
+// path, or in writes that a restore or a revival has lost. Those stayed below the indexes of their time.
+// A part of a transaction across groups runs twice, and must get the same number at a later index.
+static uint64_t s_last_number (const dtkv_context_t *self, const dtkv_directory_t *parent,
+                               const dtkv_path_t *base)
+{
+    uint64_t last = parent->child_version;
+    if (!self->tree->has_level_14 || dt_planted (DT_PLANTED_SEQUENCE_RESTARTS)) {
+        return last;
+    }
+    const uint64_t created = parent->node.create_index;
+    if (last < created &&
+        (self->part ? created != self->change.index : s_may_have_existed (parent))) {
+        last = created;
+    }
+    const uint64_t position = self->change.index - self->tree->index_offset;
+    const uint64_t leapt = self->change.index - position % PROTOCOL_INDEX_LEAP;
+    last = protocol_index_may_be_lost (last + 1, leapt) ? leapt : last;
+    return dtkv_most (last, s_highest_sibling (parent, base));
+}
+
+// Create a node of which the name ends in its parent's new child version.
 static int s_create_sequential (dtkv_context_t *self, const dtkv_path_t *base, uint32_t flags,
                                 const msgpack_slice_t *value)
 {
@@ -140,8 +207,8 @@ static int s_create_sequential (dtkv_context_t *self, const dtkv_path_t *base, u
     }
     dt_buffer_t name = {0};
     dt_buffer_append (&name, base->data, base->bytes);
-    dt_buffer_printf (&name, "%0*llu", NUMBER_BYTES,
-                      (unsigned long long) parent->child_version + 1);
+    const uint64_t number = s_last_number (self, parent, base) + 1;
+    dt_buffer_printf (&name, "%0*llu", NUMBER_BYTES, (unsigned long long) number);
     dtkv_path_t path = *base;
     path.data = name.data;
     path.bytes = (uint32_t) name.bytes;
@@ -150,6 +217,10 @@ static int s_create_sequential (dtkv_context_t *self, const dtkv_path_t *base, u
         code = s_refuse_existing (self, node);
     } else {
         s_create (self, parent, &path, value);
+        if (parent->child_version != number) { // Undoing the creation takes this back too.
+            dtkv_tree_set_child_version (self->tree, parent, path.data, path.parent_bytes, number,
+                                         self->change.index);
+        }
         msgpack_write_bin (self->body, path.data, path.bytes);
     }
     dt_buffer_deinit (&name);
