@@ -188,6 +188,9 @@
     X (char *, backup_upload, "backup-upload", TEXT, "", \
        "Shell command that gets each scheduled backup as a tar stream on its standard input, and its " \
        "name in $DONGTING_BACKUP. If it fails, the node raises an alarm and tries again.") \
+    X (bool, backup_upload_log, "backup-upload-log", CHOICE, "no", \
+       "Whether `backup-upload` also gets each new piece of the log. yes: the command must store every " \
+       "stream under its whole name, or a piece would replace a backup.", .choices = CHOICES ("no", "yes")) \
     X (char *, backup_encrypt_to, "backup-encrypt-to", TEXT, "", \
        "Public keys to encrypt scheduled backups to, separated by commas. Empty: the backups are not " \
        "encrypted.") \

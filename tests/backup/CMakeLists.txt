@@ -6,6 +6,7 @@ target_link_options (test_backup_files PRIVATE
     LINKER:--wrap=renameat,--wrap=unlinkat,--wrap=linkat,--wrap=mkdirat,--wrap=fsync,--wrap=fdatasync)
 dt_test (test_backup_messages SOURCES test_backup_messages.c fake_cluster.c LINK dt_node dt_storage_quiet dt_storage_sim)
 dt_test (test_backup_dispute SOURCES test_backup_dispute.c LINK dt_backup)
+dt_test (test_backup_space SOURCES test_backup_space.c LINK dt_backup)
 dt_test (test_backup_topic SOURCES test_backup_topic.c LINK dt_backup dt_kv_model)
 dt_test (test_backup_cut
     SOURCES test_backup_cut.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/service/backup/backup_cut.c

@@ -14,46 +14,22 @@ from helpers.backups import (
     await_shipped,
     ctl_offline,
     moment_now,
+    put_and_ship,
     restore_backup,
     restored_node,
+    restored_value,
     scheduled_backups,
+    shipping_node,
     start_with_faults,
 )
-from helpers.monitoring import ANY_PORT, metrics
+from helpers.monitoring import metrics
 from helpers.topics import Topic
 
 MALFORMED = 64
 
 
-def shipping_node(workspace, fill=lambda node: None, **settings):
-    """Its first backup has data, so no second one follows by itself."""
-    folder = Path(workspace.path, "backups")
-    node = workspace.node(metrics=ANY_PORT, cluster_id=5)
-    node.ctl("put", "-p", "shop.k", "base")
-    fill(node)
-    node.settings.update(backup_dir=folder, backup_log_every="100ms", **settings)
-    node.restart()
-    await_shipped(node)
-    return node, folder
-
-
-def put_and_ship(node, value):
-    """Returns a moment that has the value, and that the shipped log reaches."""
-    node.ctl("put", "shop.k", value)
-    moment = moment_now()
-    await_shipped(node)
-    return moment
-
-
 def pieces(folder):
     return sorted(folder.glob("*.log/*.piece"))
-
-
-def restored_value(workspace, backup, *flags):
-    node, _ = restored_node(workspace, backup, *flags)
-    value = node.ctl("get", "shop.k").text
-    node.stop()
-    return value
 
 
 def refusal(workspace, backup, *flags, code):
@@ -70,6 +46,7 @@ def test_keys_messages_and_new_groups_come_back_from_encrypted_uploads(workspace
         lambda node: Topic(node).publish(0, 50),
         backup_encrypt_to=public,
         backup_upload=f"sh -e {script}",
+        backup_upload_log="yes",
     )
     Topic(node).publish(50, 100)
     node.ctl("put", "shop.k", "PLAIN-TEXT")
@@ -232,9 +209,9 @@ def test_the_log_gives_way_before_it_fills_the_disk(workspace):
         lib.run(["umount", "--lazy", disk])
 
 
-def test_an_upload_to_one_fixed_name_gets_only_backups(workspace):
+def test_an_upload_gets_only_backups_unless_it_is_said_to_take_the_log(workspace):
     far = Path(workspace.path, "far.tar")
-    node, _ = shipping_node(workspace, backup_upload=f"cat > {far}")
+    node, _ = shipping_node(workspace, backup_upload=f"echo $DONGTING_BACKUP; cat > {far}")
     node.wait_log("(?s)only backups are uploaded.* is uploaded")
     put_and_ship(node, "late")
     await_shipped(node)

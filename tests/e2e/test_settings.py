@@ -37,6 +37,7 @@ VALUES = {
     "past-age": ("1h", "2d", "30m"),
     "past-bytes-max": ("1GiB", "2GiB", "3GiB"),
     "backup-upload": ("a", "b", "c"),
+    "backup-upload-log": ("yes", "no", "yes"),
     "backup-keep": ("1", "2", "3"),
     "backup-encrypt-to": tuple(digit * 64 for digit in "123"),
     "metrics-topic-series": ("10", "20", "30"),
@@ -87,7 +88,7 @@ VALUES = {
 BESIDE = {
     **{
         f"backup-{name}": {"backup-dir": "/srv/a"}
-        for name in ("every", "log-every", "keep", "encrypt-to", "upload")
+        for name in ("every", "log-every", "keep", "encrypt-to", "upload", "upload-log")
     },
     "console-cert": {"console-key": "/srv/a"},
     "console-key": {"console-cert": "/srv/a"},

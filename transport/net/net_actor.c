@@ -337,7 +337,8 @@ static void s_on_request (net_t *self, net_client_t *client, const protocol_requ
         net_refuse_body (self, client, request, code, text);
         return;
     }
-    if (group->closing || atomic_load_explicit (&self->draining, memory_order_relaxed)) {
+    if (group->closing || atomic_load_explicit (&self->draining, memory_order_relaxed) ||
+        atomic_load_explicit (&self->common->is_leaving, memory_order_relaxed)) {
         net_refuse (self, client, request->id, DT_ERR_STOPPING,
                     group->closing ? "the group is stopping on this node"
                                    : "this node is stopping");

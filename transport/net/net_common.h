@@ -48,6 +48,7 @@ struct net_common {
     net_pools_t pools;        // Set before the net actors start.
     atomic_bool limits;       // shares have some
     atomic_bool shares_syncs; // The groups' logs do, so a further batch costs no write.
+    atomic_bool is_leaving;   // The node is about to stop, and serves only its own calls.
     net_report_t reports;     // from the process, which finds out here that one is wanted
     atomic_size_t in_flight;  // requests accepted and not yet answered, as told once a round
     atomic_uint_least64_t in_flight_max;                         // of them

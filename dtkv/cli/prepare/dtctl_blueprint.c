@@ -64,6 +64,7 @@ static void s_write_backups (const dtctl_blueprint_t *self, dt_buffer_t *out)
     if (self->upload_command) {
         const char quote = strchr (self->upload_command, '"') ? '\'' : '"';
         dt_buffer_printf (out, "backup-upload = %c%s%c\n", quote, self->upload_command, quote);
+        dt_buffer_printf (out, "backup-upload-log = %s\n", self->uploads_log ? "yes" : "no");
     }
     for (size_t i = 0; i < self->recipients_count; i++) {
         char key[CURVE_KEY_TEXT_BYTES];

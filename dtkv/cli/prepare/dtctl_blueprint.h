@@ -23,7 +23,8 @@ typedef struct {
     bool has_console, has_zmq_api, has_certificates, has_audit;
     bool is_in_place; // Paths are relative to a host's folder.
     const char *backup_dir, *backup_every, *upload_command; // May be NULL.
-    curve_key_t recipients[BACKUP_RECIPIENTS_MAX];          // Of the backups.
+    bool uploads_log;
+    curve_key_t recipients[BACKUP_RECIPIENTS_MAX]; // Of the backups.
     size_t recipients_count;
 } dtctl_blueprint_t;
 

@@ -105,6 +105,7 @@ static int s_check_flags (dtctl_t *self)
         {"etcd-port", "etcd"},
         {"backup-every", "backup-dir"},
         {"backup-upload", "backup-dir"},
+        {"backup-upload-log", "backup-upload"},
         {"backup-encrypt-to", "backup-dir"},
     };
     const dtctl_args_t *args = &self->args;
@@ -184,6 +185,7 @@ static int s_take_backups (dtctl_t *self, dtctl_blueprint_t *blueprint)
         return dtctl_usage (self, "--backup-upload needs a command of one line, with at most one "
                                   "kind of quotes; put a longer one into a script");
     }
+    blueprint->uploads_log = dtctl_args_has (&self->args, "backup-upload-log");
     if (upload && backup_pipeline_hides_failure (upload, true)) {
         return dtctl_usage (self,
                             "--backup-upload: a stage of this command could fail unnoticed; "
@@ -413,6 +415,7 @@ static const dtctl_flag_t s_flags[] = {
     {"backup-every", 0, "DURATION", "interval between those backups (default: 1d)", false},
     {"backup-encrypt-to", 0, "KEYS", "encrypt those backups to these public keys or key files, separated by commas", false},
     {"backup-upload", 0, "COMMAND", "shell command that gets each backup as a tar stream, and its name in $DONGTING_BACKUP", false},
+    {"backup-upload-log", 0, NULL, "give that command the log between backups too; it must keep each name apart", false},
     {"audit", 0, NULL, "have each node write an audit log", false},
     {"port", 0, "NUMBER", "client port (default: 9332); a node also uses the port before it and three after it", false},
     {"etcd-port", 0, "NUMBER", "port of the gateway (default: 2379)", false},

@@ -3,8 +3,10 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/dt_env_muted.h"
+#include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_moment_posix.h"
@@ -12,10 +14,14 @@
 #include "dtkv/server/restore/node_restore.h"
 #include "dtkv/server/store/node_tree.h"
 #include "dtkv/service/backup/backup_dir.h"
+#include "dtkv/service/backup/backup_disk.h"
 #include "dtkv/service/backup/backup_series.h"
 #include "dtkv/service/backup/backup_store.h"
 #include "dtkv/service/backup/backup_until.h"
+#include "transport/net/net_common.h"
 #include "transport/security/curve_key_read.h"
+
+enum { LAST_WRITES_MS = 200 }; // For the requests in flight. Some of them wait on purpose.
 
 struct dtd_backup {
     const node_config_t *config;        // Borrowed. The settings of backups never change.
@@ -73,8 +79,12 @@ int dtd_backup_config_read_keys (const node_config_t *config, dtd_backup_recipie
 int dtd_backup_config_check_directory (const node_config_t *config, node_complaint_t *why)
 {
     backup_why_t cause;
+    dt_env_t env;
+    dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_ERROR);
+    backup_disk_t disk = {config->backup_dir, config->data_dir, .env = &env};
     return *config->backup_dir &&
-                   backup_store_check_path (config->backup_dir, config->data_dir, &cause)
+                   (backup_disk_check (&disk, config->backup_dir, &cause) ||
+                    backup_store_check_path (config->backup_dir, config->data_dir, &cause))
                ? node_complain (why, "%s", cause.text)
                : 0;
 }
@@ -159,6 +169,23 @@ static void s_end_round (void *context)
     dtd_backup_source_deinit (&((dtd_backup_t *) context)->round);
 }
 
+// Other nodes go on taking writes in any case, and their clients should not have to wait for this one.
+static void s_end_writes (void *context)
+{
+    dtd_backup_t *self = context;
+    self->port.is_in_haste = true;
+    pthread_mutex_lock (&self->node_lock);
+    if (self->node && node_cluster_summary (self->node).nodes <= 1) {
+        net_common_t *net = node_net (self->node);
+        net->is_leaving = true;
+        int waited_ms = 0;
+        do {
+            usleep (1000);
+        } while (net->in_flight > 0 && ++waited_ms < LAST_WRITES_MS);
+    }
+    pthread_mutex_unlock (&self->node_lock);
+}
+
 // --- the schedule --------------------------------------------------------------------------------
 
 int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
@@ -170,14 +197,20 @@ int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
     self->env = env;
     self->recipients = *recipients;
     self->node = node;
-    self->port = (dtd_backup_port_t){
-        self, env, config->node_id, identity->cluster_id, config->groups[0], s_ask, s_pause};
+    self->port = (dtd_backup_port_t){self,
+                                     env,
+                                     config->node_id,
+                                     identity->cluster_id,
+                                     config->groups[0],
+                                     s_ask,
+                                     .pause = s_pause};
     pthread_mutex_init (&self->node_lock, NULL);
     const backup_schedule_options_t options = {
         .directory = config->backup_dir,
         .every_ms = config->backup_every_ms,
         .log_every_ms = config->backup_log_every_ms,
         .upload = config->backup_upload,
+        .uploads_log = config->backup_upload_log,
         .keep = config->backup_keep,
         .recipients = self->recipients.keys,
         .recipients_count = self->recipients.count,
@@ -193,6 +226,7 @@ int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
         .end = s_end,
         .begin_round = s_begin_round,
         .end_round = s_end_round,
+        .end_writes = s_end_writes,
     };
     const int rc = backup_schedule_start (&self->schedule, &options);
     if (rc != 0) {

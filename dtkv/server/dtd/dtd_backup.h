@@ -28,8 +28,8 @@ int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
 // Any thread. It waits for no disk.
 backup_schedule_state_t dtd_backup_state (const dtd_backup_t *self);
 
-// Give up a backup that is in progress, and end the thread. Accepts NULL. In any case, the node is
-// not used afterwards. DT_ERR_TIMEOUT: the thread is stuck in the file system and still has the
+// Give up a backup that is in progress, ship the last writes, and end the thread. Accepts NULL. The
+// node must be stopped next, and is not used afterwards. DT_ERR_TIMEOUT: the thread is stuck in the file system and still has the
 // config and the env, so the process must end without freeing them.
 int dtd_backup_stop (dtd_backup_t **self_p);
 

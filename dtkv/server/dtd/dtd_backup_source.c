@@ -40,7 +40,8 @@ static int s_greet (dtd_backup_source_t *self, raft_call_t call)
 {
     int code = DT_ERR_TIMEOUT;
     const bool is_silent = backup_queue_has (&self->silent, call.node_id);
-    for (int i = 0; !is_silent && code == DT_ERR_TIMEOUT && i < GREETINGS_MAX; i++) {
+    const int greetings = self->port.is_in_haste ? 1 : GREETINGS_MAX;
+    for (int i = 0; !is_silent && code == DT_ERR_TIMEOUT && i < greetings; i++) {
         code = s_call (self, call, GREETING_MS << (i > 0 ? i - 1 : 0));
     }
     if (code == DT_ERR_TIMEOUT) {

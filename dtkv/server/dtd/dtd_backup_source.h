@@ -19,6 +19,7 @@ typedef struct {
     int (*ask) (void *context, raft_calls_question_t *question, raft_call_reply_t *reply);
     // As in backup_source_t.
     bool (*pause) (void *context, uint32_t duration_ms);
+    bool is_in_haste; // A silent node is not asked twice.
 } dtd_backup_port_t;
 
 typedef struct {

@@ -468,7 +468,8 @@ static int s_unlink (void *fd, const char *file, const backup_name_t *name)
 {
     (void) name;
     if (s_number_of (file) != 0 || strcmp (file, BACKUP_LOG_DRAFT) == 0 ||
-        strcmp (file, BACKUP_LOG_UPLOADED) == 0) {
+        strcmp (file, BACKUP_LOG_UPLOADED) == 0 ||
+        strcmp (file, BACKUP_LOG_UPLOADED BACKUP_LOG_NEXT) == 0) {
         (void) unlink_posix (*(int *) fd, file);
     }
     return 0;

@@ -16,6 +16,7 @@
 #define BACKUP_LOG_PIECE_NAME "%08" PRIu64 ".piece"
 #define BACKUP_LOG_DRAFT      ".draft-piece" // The piece that is being written.
 #define BACKUP_LOG_UPLOADED   ".uploaded"    // A link to the number of the last uploaded piece.
+#define BACKUP_LOG_NEXT       ".next" // The suffix of a link that is about to replace another.
 
 // The moments from one time up to and including another.
 typedef struct {

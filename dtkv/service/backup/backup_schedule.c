@@ -12,7 +12,7 @@
 #include "dtkv/service/backup/backup_dir.h"
 #include "dtkv/service/backup/backup_save.h"
 #include "dtkv/service/backup/backup_shipper.h"
-#include "dtkv/service/backup/backup_upload.h"
+#include "dtkv/service/backup/backup_uploader.h"
 
 enum {
     RETRY_FIRST_MS = 5000, // The pause after a failure doubles from here,
@@ -23,8 +23,11 @@ enum {
     NAP_MAX_MS = 60000,    // The time for which the machine was suspended is noticed this late.
     UPLOAD_MIN_MS = 60000, // An upload may stall for backup-every, within these limits.
     UPLOAD_MAX_MS = 3600000,
-    STOP_MS = 2000,
-    DIRECTORY_LOOK_MS = 1000, // While backup-dir cannot be used. Otherwise it is NAP_MAX_MS.
+    STOP_MS = 2000,           // For the thread to give up what it is doing.
+    LAST_STEP_MS = 3000,      // For each page of the last round, and for the last upload,
+    LAST_STEPS_MS = 10000,    // and for all of them.
+    DIRECTORY_LOOK_MS = 1000, // While backup-dir cannot be used,
+    DIRECTORY_CALM_MS = 5000, // and otherwise.
     EMPTY_LOOK_MS = 5000,     // While the cluster is empty. It grows to NAP_MAX_MS.
     FILLING_MS = 600000,      // After the first backup with data. It grows to backup-every,
     FILLING_FACTOR = 8,       // by this factor.
@@ -36,16 +39,20 @@ struct backup_schedule {
     backup_store_t store; // Only the thread uses it.
     char *resolved;       // Owned: where the directory was last found.
     int64_t filling_ms;   // The next interval of a cluster that was empty; otherwise 0.
+    backup_disk_t disk;
     backup_shipper_t shipper;
+    backup_uploader_t uploader;
     pthread_t thread;
 
     atomic_bool lacks_directory;
     atomic_bool has_failed; // The last attempt.
 
-    pthread_mutex_t lock;          // Guards the rest. It is never held during I/O.
-    pthread_cond_t changed;        // Signalled for `is_stopping` and `has_ended`.
-    bool has_ended;                // The thread has nothing left to do.
-    int64_t due_ms;                // When the next backup is or was due, on the clock of s_now_ms.
+    pthread_mutex_t lock;   // Guards the rest. It is never held during I/O.
+    pthread_cond_t changed; // Signalled for `is_stopping` and `has_ended`.
+    int64_t patience_ms;    // While the node is stopping: until when it waits for the thread.
+    bool is_given_up;       // That time has passed.
+    bool has_ended;         // The thread has nothing left to do.
+    int64_t due_ms;         // When the next backup is or was due, on the clock of s_now_ms.
     backup_schedule_state_t state; // Without `overdue_ms` and `is_broken`.
 };
 
@@ -79,8 +86,19 @@ static bool s_sleep_until (backup_schedule_t *self, int64_t deadline_ms)
     return !*self->options.is_stopping;
 }
 
+// A stop waits for as long as the thread gets on.
+static void s_note_step (backup_schedule_t *self)
+{
+    pthread_mutex_lock (&self->lock);
+    if (!*self->options.is_stopping) {
+        self->patience_ms = s_now_ms (self) + LAST_STEP_MS;
+    }
+    pthread_mutex_unlock (&self->lock);
+}
+
 bool backup_schedule_pause (backup_schedule_t *self, uint32_t duration_ms, bool may_ship)
 {
+    s_note_step (self);
     const int64_t deadline_ms = s_now_ms (self) + duration_ms;
     if (may_ship) {
         backup_shipper_keep_up (&self->shipper);
@@ -88,22 +106,11 @@ bool backup_schedule_pause (backup_schedule_t *self, uint32_t duration_ms, bool 
     return s_sleep_until (self, deadline_ms);
 }
 
-// Between backups: ship and upload the log, and sleep. A gap in the log makes a backup due, which ends the
-// wait early. Returns false if the node is stopping.
-static bool s_ship_until (backup_schedule_t *self, int64_t deadline_ms)
+static void s_make_due (backup_schedule_t *self)
 {
-    do {
-        const int64_t round_ms = backup_shipper_tend (&self->shipper, true);
-        if (backup_shipper_wants_base (&self->shipper) && s_now_ms (self) < self->due_ms) {
-            pthread_mutex_lock (&self->lock);
-            self->due_ms = deadline_ms = s_now_ms (self);
-            pthread_mutex_unlock (&self->lock);
-        }
-        if (!s_sleep_until (self, MIN (round_ms, deadline_ms))) {
-            return false;
-        }
-    } while (s_now_ms (self) < deadline_ms);
-    return true;
+    pthread_mutex_lock (&self->lock);
+    self->due_ms = MIN (self->due_ms, s_now_ms (self));
+    pthread_mutex_unlock (&self->lock);
 }
 
 // How long after the start the first backup is due. If the newest backup is from the distant future,
@@ -137,7 +144,8 @@ static int s_check_directory (backup_schedule_t *self, bool is_needed)
 {
     backup_why_t why;
     backup_store_set_path (&self->store, dt_path_follow (self->options.directory, &self->resolved));
-    const int rc = backup_store_check_path (self->store.path, self->options.data_dir, &why);
+    int rc = backup_disk_use (&self->disk, self->store.path, &why);
+    rc = rc ? rc : backup_store_check_path (self->store.path, self->options.data_dir, &why);
     if (rc != 0 && (is_needed || !self->lacks_directory)) {
         dt_log_error (self->env, BACKUP_LOG_PART, "%s", why.text);
     }
@@ -147,25 +155,41 @@ static int s_check_directory (backup_schedule_t *self, bool is_needed)
 
 static int s_open_store (backup_schedule_t *self)
 {
-    const int rc = s_check_directory (self, true);
-    return rc ? rc : backup_store_open (&self->store);
+    int rc = s_check_directory (self, true);
+    rc = rc ? rc : backup_store_open (&self->store);
+    return rc ? rc : s_check_directory (self, true); // It may just have been made.
 }
 
-// Sleep, and keep an eye on the directory. A backup that `is_overdue` waits no longer once the directory
-// has come back. Returns false if the node is stopping.
+static void s_upload (backup_schedule_t *self, bool spares_newest)
+{
+    if (*self->options.upload && !*self->options.is_stopping &&
+        s_check_directory (self, false) == 0) {
+        backup_uploader_run (&self->uploader, spares_newest);
+    }
+}
+
+// Between backups: keep an eye on the directory, ship the log, upload, and sleep. The wait ends early if a
+// gap in the log or an empty disk makes a backup due. For a backup that `is_overdue`, it ends when the
+// directory comes back. Returns false if the node is stopping.
 static bool s_rest_until (backup_schedule_t *self, int64_t deadline_ms, bool is_overdue)
 {
-    for (;;) {
-        const bool lacked = self->lacks_directory;
-        const int64_t look_ms = s_now_ms (self) + (lacked ? DIRECTORY_LOOK_MS : NAP_MAX_MS);
-        if (!s_ship_until (self, MIN (look_ms, deadline_ms))) {
+    for (bool lacked = self->lacks_directory;; lacked = self->lacks_directory) {
+        const bool is_back = s_check_directory (self, false) == 0 && lacked;
+        const bool is_emptied =
+            is_back && (backup_store_open (&self->store) != 0 || self->store.newest_ms == 0);
+        int64_t next_ms = backup_shipper_tend (&self->shipper);
+        s_upload (self, false);
+        if (is_emptied || backup_shipper_wants_base (&self->shipper)) {
+            s_make_due (self);
+        }
+        const int64_t now_ms = s_now_ms (self);
+        if (now_ms >= deadline_ms || (is_overdue ? is_back : now_ms >= self->due_ms)) {
+            return !*self->options.is_stopping;
+        }
+        next_ms =
+            MIN (next_ms, now_ms + (self->lacks_directory ? DIRECTORY_LOOK_MS : DIRECTORY_CALM_MS));
+        if (!s_sleep_until (self, MIN (next_ms, deadline_ms))) {
             return false;
-        }
-        if (look_ms >= deadline_ms || (!is_overdue && s_now_ms (self) >= self->due_ms)) {
-            return true;
-        }
-        if (s_check_directory (self, false) == 0 && lacked && is_overdue) {
-            return true;
         }
     }
 }
@@ -256,26 +280,19 @@ static int64_t s_persist (backup_schedule_t *self, backup_schedule_state_t *stat
     }
 }
 
-// Try until the next backup is due, which then takes this one's place.
-static void s_upload (backup_schedule_t *self, backup_schedule_state_t *state)
+// What retention is about to remove gets a last chance to be uploaded.
+static int s_prune (backup_schedule_t *self)
 {
-    const int64_t every_ms = (int64_t) self->options.every_ms;
-    const backup_upload_t upload = {.command = self->options.upload,
-                                    .patience_ms =
-                                        MIN (MAX (every_ms, UPLOAD_MIN_MS), UPLOAD_MAX_MS),
-                                    .is_stopping = self->options.is_stopping,
-                                    .meanwhile = backup_shipper_keep_up,
-                                    .context = &self->shipper};
-    for (int64_t pause_ms = RETRY_FIRST_MS; *upload.command;
-         pause_ms = MIN (2 * pause_ms, RETRY_MAX_MS)) {
-        state->lacks_upload = backup_upload (&upload, &self->store) != 0;
-        state->failures += state->lacks_upload;
-        s_publish (self, state, self->due_ms);
-        const int64_t retry_ms = s_now_ms (self) + pause_ms;
-        if (!state->lacks_upload || retry_ms >= self->due_ms || !s_ship_until (self, retry_ms)) {
-            return;
-        }
+    self->uploader.retry_ms = self->uploader.pause_ms = 0;
+    s_upload (self, true);
+    const size_t due = backup_uploader_count_due (&self->uploader);
+    int rc = s_check_directory (self, true);
+    rc = rc ? rc : backup_store_prune (&self->store, self->options.keep);
+    self->shipper.has_measured = false;
+    if (backup_uploader_count_due (&self->uploader) < due) {
+        backup_uploader_note_gap (&self->uploader);
     }
+    return rc;
 }
 
 // After the backup of an empty cluster, take another as soon as there is data, and return when it began.
@@ -317,7 +334,6 @@ static void s_follow_schedule (backup_schedule_t *self)
         (void) backup_schedule_pause (self, SETTLE_LOOK_MS, false);
     }
     backup_shipper_follow (&self->shipper);
-    s_upload (self, &state);
     for (;;) {
         int64_t began_ms = s_await_data (self);
         if (began_ms < 0 && s_rest_until (self, self->due_ms, false)) {
@@ -329,12 +345,37 @@ static void s_follow_schedule (backup_schedule_t *self)
         state.completed++;
         state.duration_ms = (uint64_t) (s_now_ms (self) - began_ms);
         backup_shipper_follow (&self->shipper);
-        state.is_failing = backup_store_prune (&self->store, self->options.keep) != 0;
+        state.is_failing = s_prune (self) != 0;
         state.failures += state.is_failing;
         const int64_t due_ms = began_ms + s_next_interval_ms (self);
         const int64_t rested_ms = s_now_ms (self) + REST_MS;
         s_publish (self, &state, due_ms > rested_ms ? due_ms : rested_ms);
-        s_upload (self, &state);
+    }
+}
+
+// The source gives up while `is_stopping` is set, so that is taken back for the last round.
+static void s_ship_last_writes (backup_schedule_t *self)
+{
+    pthread_mutex_lock (&self->lock);
+    const bool may_ship = *self->shipper.base && !self->is_given_up;
+    *self->options.is_stopping = !may_ship;
+    pthread_mutex_unlock (&self->lock);
+    if (!may_ship) {
+        return;
+    }
+    s_note_step (self);
+    self->options.end_writes (self->options.context);
+    if (!backup_shipper_finish (&self->shipper) || !self->options.uploads_log) {
+        return;
+    }
+    s_note_step (self);
+    self->shipper.due_ms = INT64_MAX;
+    self->uploader.retry_ms = 0;
+    s_upload (self, false);
+    if (backup_uploader_count_due (&self->uploader) > 0) {
+        dt_log_warn (
+            self->env, BACKUP_LOG_PART,
+            "the last writes are in backup-dir, but are not uploaded until the next start");
     }
 }
 
@@ -343,6 +384,7 @@ static void *s_run (void *argument)
     backup_schedule_t *self = argument;
     (void) pthread_setname_np (pthread_self (), "backup");
     s_follow_schedule (self);
+    s_ship_last_writes (self);
     pthread_mutex_lock (&self->lock);
     self->has_ended = true;
     pthread_cond_broadcast (&self->changed);
@@ -368,7 +410,23 @@ int backup_schedule_start (backup_schedule_t **self_p, const backup_schedule_opt
     self->due_ms = s_now_ms (self);
     backup_store_init (&self->store, options->directory, options->node_id, options->directory_id,
                        self->env);
-    backup_shipper_init (&self->shipper, &self->options, &self->store);
+    self->disk = (backup_disk_t){options->directory, options->data_dir, .env = self->env};
+    self->uploader = (backup_uploader_t){
+        .command = {.command = options->upload,
+                    .patience_ms =
+                        MIN (MAX ((int64_t) options->every_ms, UPLOAD_MIN_MS), UPLOAD_MAX_MS),
+                    .is_stopping = options->is_stopping,
+                    .meanwhile = backup_shipper_keep_up,
+                    .context = &self->shipper},
+        .takes_log = options->uploads_log,
+        .store = &self->store};
+    backup_shipper_init (&self->shipper, &self->options, &self->disk, &self->uploader);
+    if (*options->upload && !options->uploads_log && options->log_every_ms > 0) {
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "only backups are uploaded, and not the log between them. If the command of "
+                     "backup-upload stores each stream under its whole name, $DONGTING_BACKUP, set "
+                     "backup-upload-log = yes");
+    }
     pthread_condattr_t attributes;
     pthread_condattr_init (&attributes);
     pthread_condattr_setclock (&attributes, CLOCK_MONOTONIC);
@@ -394,20 +452,31 @@ backup_schedule_state_t backup_schedule_state (backup_schedule_t *self)
     state.overdue_ms = overdue_ms > 0 ? (uint64_t) overdue_ms : 0;
     state.log_reach_ms = self->shipper.reach_ms;
     state.is_log_behind = backup_shipper_is_behind (&self->shipper);
-    state.lacks_upload |= self->shipper.lacks_upload;
+    state.lacks_upload = self->uploader.has_failed || self->uploader.has_gap;
+    state.failures += self->uploader.failures;
     state.is_failing |= state.lacks_upload || state.is_log_behind;
     state.is_broken = self->lacks_directory || self->has_failed;
     return state;
 }
 
+// The lock is held.
+static void s_await_end (backup_schedule_t *self, int64_t latest_ms)
+{
+    *self->options.is_stopping = true;
+    self->patience_ms = s_now_ms (self) + STOP_MS;
+    pthread_cond_broadcast (&self->changed);
+    while (!self->has_ended && s_now_ms (self) < MIN (self->patience_ms, latest_ms)) {
+        s_nap (self, MIN (self->patience_ms, latest_ms));
+    }
+}
+
 int backup_schedule_stop (backup_schedule_t *self)
 {
-    const int64_t deadline_ms = s_now_ms (self) + STOP_MS;
     pthread_mutex_lock (&self->lock);
-    *self->options.is_stopping = true;
-    pthread_cond_broadcast (&self->changed);
-    while (!self->has_ended && s_now_ms (self) < deadline_ms) {
-        s_nap (self, deadline_ms);
+    s_await_end (self, s_now_ms (self) + LAST_STEPS_MS);
+    self->is_given_up = true;
+    if (!*self->options.is_stopping) { // The last round has begun.
+        s_await_end (self, INT64_MAX);
     }
     const bool has_ended = self->has_ended;
     pthread_mutex_unlock (&self->lock);

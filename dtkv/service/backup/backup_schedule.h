@@ -5,7 +5,7 @@
 // clock, so a jump of the wall clock neither adds a backup nor skips one.
 //
 // The backup of an empty cluster protects nothing, so the next one follows as soon as there is data.
-// Whenever the thread would wait, it ships the log (backup_shipper.h).
+// Whenever the thread would wait, it ships the log (backup_shipper.h) and uploads (backup_uploader.h).
 
 #ifndef BACKUP_SCHEDULE_H
 #define BACKUP_SCHEDULE_H
@@ -24,6 +24,7 @@ typedef struct {
     uint64_t log_every_ms; // 0: the log is not shipped.
     uint32_t keep;
     const char *upload;            // The setting backup-upload; empty: none.
+    bool uploads_log;              // The setting backup-upload-log.
     const curve_key_t *recipients; // As in backup_save_options_t.
     size_t recipients_count;
     const dt_env_t *env;
@@ -43,6 +44,8 @@ typedef struct {
     // Lend another source for one round of shipping, which may come in the middle of a backup.
     const backup_source_t *(*begin_round) (void *context);
     void (*end_round) (void *context);
+    // The node is stopping, and the next round is the last. Let no later write be acknowledged.
+    void (*end_writes) (void *context);
 } backup_schedule_options_t;
 
 typedef struct {
@@ -56,7 +59,7 @@ typedef struct {
     uint32_t count_kept;  // Those that it will not.
     bool
         is_broken; // backup-dir could not be used at the last look, or the last attempt has failed.
-    bool lacks_upload;     // The last upload has failed.
+    bool lacks_upload;     // The last upload has failed, or the uploads have a gap.
     uint64_t log_reach_ms; // The shipped log has all writes up to this wall time; 0 if not known.
     bool is_log_behind;
 } backup_schedule_state_t;
@@ -77,8 +80,9 @@ bool backup_schedule_pause (backup_schedule_t *self, uint32_t duration_ms, bool 
 // Any thread. It waits for no disk.
 backup_schedule_state_t backup_schedule_state (backup_schedule_t *self);
 
-// Give up a backup that is in progress, and free the schedule. DT_ERR_TIMEOUT: the thread is stuck in the
-// file system and still has what it borrowed, so the process must end without freeing that.
+// Give up a backup that is in progress, ship and upload the last writes, and free the schedule.
+// DT_ERR_TIMEOUT: the thread is stuck in the file system
+// and still has what it borrowed, so the process must end without freeing that.
 int backup_schedule_stop (backup_schedule_t *self);
 
 #endif // BACKUP_SCHEDULE_H

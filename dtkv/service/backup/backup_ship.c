@@ -139,7 +139,8 @@ static bool s_store_piece (const backup_ship_t *self, backup_piece_t *piece)
 {
     char path[PATH_MAX + 32];
     s_piece_path (self, piece->number, path);
-    const bool is_new = mkdir (self->path, 0700) == 0;
+    // If the directory of a later piece is missing, its disk may just have been unmounted.
+    const bool is_new = self->count == 0 && mkdir (self->path, 0700) == 0;
     const int dir = open (self->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (dir < 0) {
         return false;

@@ -9,16 +9,12 @@
 
 enum {
     RETRY_MS = 1000,
-    FREE_PART = 10,
     QUIET_FAILURES =
         3,            // An election explains so many, and one member's gap need not be the group's.
     GRACE_MS = 10000, // The log is behind after two intervals and this.
     // Each backup removes an old one. So if gaps keep coming, the backups that they cause become rare.
     BASE_PAUSE_MS = 60000,
     BASE_PAUSE_FACTOR = 8,
-    UPLOAD_PATIENCE_MS = 60000,
-    UPLOAD_PAUSE_MIN_MS = 5000,
-    UPLOAD_PAUSE_MAX_MS = 600000,
 };
 
 static int64_t s_now_ms (const backup_shipper_t *self)
@@ -27,25 +23,19 @@ static int64_t s_now_ms (const backup_shipper_t *self)
 }
 
 void backup_shipper_init (backup_shipper_t *self, const backup_schedule_options_t *options,
-                          const backup_store_t *store)
+                          backup_disk_t *disk, backup_uploader_t *uploader)
 {
     *self = (backup_shipper_t){
         .options = options,
-        .store = store,
+        .store = uploader->store,
+        .disk = disk,
+        .uploader = uploader,
         .ship = {.env = options->env,
                  .recipients = options->recipients,
                  .recipients_count = options->recipients_count,
                  .sessions_max = options->sessions_max},
         .behind_ms = INT64_MAX,
-        .uploads = *options->upload && backup_upload_uses_name (options->upload),
     };
-    if (*options->upload && !self->uploads && options->log_every_ms > 0) {
-        dt_log_warn (
-            options->env, BACKUP_LOG_PART,
-            "only backups are uploaded, and not the log between them: the command of "
-            "backup-upload does not mention $DONGTING_BACKUP, so each upload might replace "
-            "the last");
-    }
 }
 
 void backup_shipper_deinit (backup_shipper_t *self)
@@ -79,7 +69,7 @@ static void s_note_failure (backup_shipper_t *self, int rc, const backup_why_t *
 static bool s_takes_too_much (backup_shipper_t *self)
 {
     struct statvfs disk;
-    if (statvfs (self->store->path, &disk) != 0 || disk.f_bavail >= disk.f_blocks / FREE_PART) {
+    if (statvfs (self->store->path, &disk) != 0) {
         return false;
     }
     if (!self->has_measured) {
@@ -91,8 +81,12 @@ static bool s_takes_too_much (backup_shipper_t *self)
             self->measured_bytes += backup_log_bytes (path);
         }
     }
-    return self->measured_bytes + (self->ship.written_bytes - self->written_bytes) >
-           (uint64_t) disk.f_bavail * disk.f_frsize;
+    return backup_space_is_short (
+        &self->space, (backup_look_t){.now_ms = s_now_ms (self),
+                                      .disk_bytes = (uint64_t) disk.f_blocks * disk.f_frsize,
+                                      .free_bytes = (uint64_t) disk.f_bavail * disk.f_frsize,
+                                      .log_bytes = self->measured_bytes + self->ship.written_bytes -
+                                                   self->written_bytes});
 }
 
 // The log that is being written can go only after a new backup.
@@ -107,76 +101,80 @@ static int s_make_space (backup_shipper_t *self, const char *base_path, backup_w
             dt_log_warn (self->options->env, BACKUP_LOG_PART,
                          "removing the log after the backup %s, because the disk is nearly full",
                          path);
+            const bool was_due = backup_uploader_owes_log (self->uploader, path);
             backup_log_remove (path);
             self->has_measured = false;
+            if (was_due) {
+                backup_uploader_note_gap (self->uploader);
+            }
         }
     }
     return 0;
 }
 
-static void s_round (backup_shipper_t *self)
+static int s_round (backup_shipper_t *self, backup_why_t *why)
 {
     const backup_schedule_options_t *options = self->options;
     const int64_t began_ms = s_now_ms (self), every_ms = (int64_t) options->log_every_ms;
     char path[BACKUP_STORE_PATH_BYTES];
-    backup_why_t why;
     (void) snprintf (path, sizeof path, "%s/%s", self->store->path, self->base);
-    int rc = s_make_space (self, path, &why);
-    rc = rc ? rc : backup_ship_open (&self->ship, path, &why);
+    int rc = backup_disk_check (self->disk, self->store->path, why);
+    rc = rc ? rc : s_make_space (self, path, why);
+    rc = rc ? rc : backup_ship_open (&self->ship, path, why);
     if (rc == 0) {
         self->is_in_round = true;
-        rc = backup_ship_round (&self->ship, options->begin_round (options->context), &why);
+        rc = backup_ship_round (&self->ship, options->begin_round (options->context), why);
         options->end_round (options->context);
         self->is_in_round = false;
+    }
+    if (self->ship.is_open && self->ship.count > 0) {
+        backup_uploader_add_log (self->uploader, self->ship.path);
     }
     self->gaps = rc == DT_ERR_GAP ? self->gaps + 1 : 0;
     self->reach_ms = self->ship.reach_ms;
     if (rc == 0) {
         s_note_progress (self, began_ms);
     } else {
-        s_note_failure (self, rc, &why);
+        s_note_failure (self, rc, why);
     }
     // After a slow round, the thread's other work gets a share of the time.
     const int64_t now_ms = s_now_ms (self), rest_ms = MIN (now_ms - began_ms, every_ms);
     self->due_ms = rc ? now_ms + MAX (MIN (RETRY_MS, every_ms), rest_ms)
                       : MAX (began_ms + every_ms, now_ms + rest_ms);
+    return rc;
 }
 
-// A log that has nothing but its first, empty piece adds nothing to the backup.
-static void s_upload (backup_shipper_t *self)
+static bool s_can_ship (const backup_shipper_t *self)
 {
-    const backup_ship_t *ship = &self->ship;
-    if (!self->uploads || !ship->is_open || (ship->count <= 1 && ship->is_last_empty) ||
-        s_now_ms (self) < self->upload_ms) {
-        return;
-    }
-    const backup_upload_t upload = {self->options->upload, UPLOAD_PATIENCE_MS,
-                                    self->options->is_stopping, backup_shipper_keep_up, self};
-    char path[PATH_MAX]; // A round in the meantime may change the ship's.
-    memcpy (path, ship->path, sizeof path);
-    self->lacks_upload = backup_upload_log (&upload, path, ship->count, ship->env) != 0;
-    const int64_t pause_ms = MAX (2 * self->upload_pause_ms, UPLOAD_PAUSE_MIN_MS);
-    self->upload_pause_ms = self->lacks_upload ? MIN (pause_ms, UPLOAD_PAUSE_MAX_MS) : 0;
-    self->upload_ms = s_now_ms (self) + self->upload_pause_ms;
+    return *self->base && !self->needs_base && !self->is_in_round && !*self->options->is_stopping;
 }
 
-int64_t backup_shipper_tend (backup_shipper_t *self, bool may_upload)
+int64_t backup_shipper_tend (backup_shipper_t *self)
 {
-    if (!*self->base || self->needs_base || self->is_in_round || *self->options->is_stopping) {
+    if (!s_can_ship (self)) {
         return INT64_MAX;
     }
     if (s_now_ms (self) >= self->due_ms) {
-        s_round (self);
-        if (may_upload) {
-            s_upload (self);
-        }
+        (void) s_round (self, &(backup_why_t){}); // A lasting failure is logged.
     }
     return self->due_ms;
 }
 
 void backup_shipper_keep_up (void *shipper)
 {
-    (void) backup_shipper_tend (shipper, false);
+    (void) backup_shipper_tend (shipper);
+}
+
+bool backup_shipper_finish (backup_shipper_t *self)
+{
+    backup_why_t why = {"a new backup is needed"};
+    const bool is_shipped = s_can_ship (self) && s_round (self, &why) == 0;
+    if (!is_shipped && *self->base) {
+        dt_log_warn (self->options->env, BACKUP_LOG_PART,
+                     "the last writes before this stop may be missing from backup-dir: %s",
+                     why.text);
+    }
+    return is_shipped;
 }
 
 void backup_shipper_follow (backup_shipper_t *self)
@@ -186,7 +184,9 @@ void backup_shipper_follow (backup_shipper_t *self)
         return;
     }
     self->due_ms = 0;
-    (void) backup_shipper_tend (self, true);
+    // An empty piece is uploaded only once, so the end of the log needs a new one.
+    self->ship.is_last_empty &= !self->uploader->takes_log;
+    (void) backup_shipper_tend (self);
     if (!*self->base || self->needs_base) {
         s_note_progress (self, s_now_ms (self));
     }
@@ -195,8 +195,7 @@ void backup_shipper_follow (backup_shipper_t *self)
     self->base_ms = s_now_ms (self) + self->base_pause_ms;
     (void) snprintf (self->base, sizeof self->base, "%s", strrchr (path, '/') + 1);
     self->needs_base = self->has_measured = false;
-    self->lacks_upload = false;
-    self->due_ms = self->upload_ms = self->gaps = 0;
+    self->due_ms = self->gaps = 0;
 }
 
 bool backup_shipper_wants_base (const backup_shipper_t *self)

@@ -287,6 +287,30 @@ static void s_take_backup (const backup_store_t *self, s_entry_t entry, dt_buffe
     }
 }
 
+static bool s_is_missing (const char *path)
+{
+    struct stat status;
+    return lstat (path, &status) != 0 && errno == ENOENT;
+}
+
+// A log restores nothing without its backup. Another node may be renaming that, so KEPT is tried last.
+static void s_remove_lone_log (const backup_store_t *self, const char *file)
+{
+    char name[BACKUP_STORE_NAME_BYTES];
+    const char *suffix = s_split_name (file, &(backup_store_name_t){});
+    if (!suffix || strcmp (suffix, BACKUP_LOG_SUFFIX) != 0 || strlen (file) >= sizeof name) {
+        return;
+    }
+    (void) snprintf (name, sizeof name, "%.*s", (int) (suffix - file), file);
+    const s_path_t base = s_path (self, name, "");
+    if (s_is_missing (base.text) && s_is_missing (s_path (self, name, KEPT).text) &&
+        backup_log_bytes (base.text) > 0) {
+        dt_log_info (self->env, BACKUP_LOG_PART, "removing the log of %s, which has gone",
+                     base.text);
+        backup_log_remove (base.text);
+    }
+}
+
 static void s_take_file (backup_store_t *self, const char *file, dt_buffer_t *entries,
                          dt_buffer_t *damaged)
 {
@@ -340,6 +364,7 @@ static int s_scan (backup_store_t *self)
     }
     for (int i = 0; i < files_count; i++) {
         s_take_file (self, files[i]->d_name, &entries, &damaged);
+        s_remove_lone_log (self, files[i]->d_name);
         free (files[i]);
     }
     free (files);
@@ -508,15 +533,20 @@ int backup_store_open (backup_store_t *self)
     return rc ? rc : s_purge (self, self->unfinished);
 }
 
-const char *backup_store_newest (const backup_store_t *self, char path[BACKUP_STORE_PATH_BYTES])
+const char *backup_store_at (const backup_store_t *self, size_t at,
+                             char path[BACKUP_STORE_PATH_BYTES])
 {
-    const size_t count = self->entries.bytes / sizeof (s_entry_t);
-    if (count == 0) {
+    if (at >= self->entries.bytes / sizeof (s_entry_t)) {
         return NULL;
     }
-    const s_entry_t *entry = (const s_entry_t *) self->entries.data + count - 1;
+    const s_entry_t *entry = (const s_entry_t *) self->entries.data + at;
     const s_path_t found = s_path (self, entry->name, entry->is_kept ? KEPT : "");
     return memcpy (path, found.text, strlen (found.text) + 1);
+}
+
+const char *backup_store_newest (const backup_store_t *self, char path[BACKUP_STORE_PATH_BYTES])
+{
+    return backup_store_at (self, self->entries.bytes / sizeof (s_entry_t) - 1, path);
 }
 
 bool backup_store_next (const backup_store_t *self, size_t *at, char path[BACKUP_STORE_PATH_BYTES])

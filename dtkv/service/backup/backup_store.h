@@ -7,7 +7,7 @@
 //
 // A subdirectory counts only if its name has this form, its manifest gives the same time, and it has
 // exactly the files that the manifest lists, in their full sizes. Nothing else is ever removed, except
-// for the log that was shipped after it (backup_log.h).
+// for the shipped log (backup_log.h) of a backup that has gone, whoever owned that.
 // A backup that is damaged or has vanished is logged once, by the next call that lists the directory.
 //
 //     .unfinished-OWNER  --complete-->  NAME  --too old-->  NAME.removing
@@ -70,6 +70,10 @@ int backup_store_open (backup_store_t *self);
 
 // Write the path of the newest backup into `path`, and return it. NULL if there is no backup.
 const char *backup_store_newest (const backup_store_t *self, char path[BACKUP_STORE_PATH_BYTES]);
+
+// The same for the backup at a position. The oldest is at 0.
+const char *backup_store_at (const backup_store_t *self, size_t at,
+                             char path[BACKUP_STORE_PATH_BYTES]);
 
 // Write the path of the next backup from position *at on that retention will remove in time, and advance
 // *at, which begins at 0. The oldest comes first. False at the end.

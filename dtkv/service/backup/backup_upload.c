@@ -9,25 +9,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "base/dt_memory.h"
-#include "dtkv/service/backup/backup_log.h"
 #include "dtkv/service/backup/backup_pipeline.h"
 #include "dtkv/service/backup/backup_tar.h"
 
 #define S_BASH "/bin/bash" // Debian's /bin/sh has no pipefail.
 
-enum { LOOK_MS = 50, SAID_BYTES = 300, SCRIPT_BYTES_MAX = 256 * 1024 };
-
-// What is uploaded.
-typedef struct {
-    const char *path, *name;
-    uint64_t first, last; // The pieces of a log; 0 for a backup.
-} s_stream_t;
+enum { LOOK_MS = 50, SAID_BYTES = 300 };
 
 typedef struct {
     const backup_upload_t *options;
@@ -133,7 +124,7 @@ static void s_close (int *fd)
 }
 
 // After a failure, the command is killed before it can take the end of its input for that of the backup.
-static int s_feed (s_run_t *self, const s_stream_t *stream, backup_why_t *why)
+static int s_feed (s_run_t *self, const backup_stream_t *stream, backup_why_t *why)
 {
     int unread = 1;
     int rc = stream->first ? backup_tar_write_log (stream->path, stream->first, stream->last,
@@ -174,7 +165,8 @@ static int s_start (s_run_t *self, const char *name, backup_why_t *why)
     return error ? backup_why (why, DT_ERR_IO, "cannot start: %s", strerror (error)) : 0;
 }
 
-static int s_run (const backup_upload_t *options, const s_stream_t *stream, const dt_env_t *env)
+int backup_upload (const backup_upload_t *options, const backup_stream_t *stream,
+                   const dt_env_t *env)
 {
     const char *name = stream->name;
     s_run_t self = {options, env, {-1, -1}, .output = {-1, -1}};
@@ -193,84 +185,4 @@ static int s_run (const backup_upload_t *options, const s_stream_t *stream, cons
                       self.said_bytes ? ": " : "", (int) self.said_bytes, self.said);
     }
     return rc;
-}
-
-int backup_upload (const backup_upload_t *options, const backup_store_t *store)
-{
-    char path[BACKUP_STORE_PATH_BYTES], link[BACKUP_STORE_PATH_BYTES];
-    char last[BACKUP_STORE_NAME_BYTES] = "";
-    if (!backup_store_newest (store, path)) {
-        return 0;
-    }
-    const char *name = strrchr (path, '/') + 1;
-    (void) snprintf (link, sizeof link, "%s/.uploaded-%s", store->path, store->owner);
-    if (readlink (link, last, sizeof last - 1) > 0 && strcmp (last, name) == 0) {
-        return 0;
-    }
-    const int rc = s_run (options, &(s_stream_t){.path = path, .name = name}, store->env);
-    if (rc == 0) {
-        (void) unlink (link);
-        dt_log_info (store->env, BACKUP_LOG_PART, "%s is uploaded%s", name,
-                     symlink (name, link) == 0 ? "" : ", and will be again after a restart");
-    }
-    return rc;
-}
-
-int backup_upload_log (const backup_upload_t *options, const char *directory, uint64_t count,
-                       const dt_env_t *env)
-{
-    char link[PATH_MAX + sizeof BACKUP_LOG_UPLOADED], name[BACKUP_STORE_NAME_BYTES + 32];
-    char number[24] = "";
-    (void) snprintf (link, sizeof link, "%s/" BACKUP_LOG_UPLOADED, directory);
-    const uint64_t first =
-        readlink (link, number, sizeof number - 1) > 0 ? strtoull (number, NULL, 10) + 1 : 1;
-    if (first > count) {
-        return 0;
-    }
-    (void) snprintf (name, sizeof name, "%s.%08" PRIu64, strrchr (directory, '/') + 1, first);
-    const int rc = s_run (options, &(s_stream_t){directory, name, first, count}, env);
-    if (rc != 0) {
-        return rc;
-    }
-    (void) snprintf (number, sizeof number, "%" PRIu64, count);
-    (void) unlink (link);
-    if (symlink (number, link) != 0) {
-        dt_log_warn (env, BACKUP_LOG_PART, "%s is uploaded, and will be again: cannot write %s: %s",
-                     name, link, strerror (errno));
-    }
-    return 0;
-}
-
-static bool s_mentions_name (const char *text, size_t bytes)
-{
-    return memmem (text, bytes, "DONGTING_BACKUP", strlen ("DONGTING_BACKUP")) != NULL;
-}
-
-static bool s_is_script_with_name (const char *path)
-{
-    struct stat status;
-    const bool is_file = stat (path, &status) == 0 && S_ISREG (status.st_mode);
-    const int fd = is_file ? open (path, O_RDONLY | O_CLOEXEC) : -1;
-    if (fd < 0) {
-        return false;
-    }
-    char *text = dt_malloc (SCRIPT_BYTES_MAX);
-    const ssize_t bytes = read (fd, text, SCRIPT_BYTES_MAX);
-    // The file that the command writes to is a tar stream, which may have anything in it.
-    const bool mentions =
-        bytes > 0 && !memchr (text, 0, (size_t) bytes) && s_mentions_name (text, (size_t) bytes);
-    free (text);
-    (void) close (fd); // It was only read.
-    return mentions;
-}
-
-bool backup_upload_uses_name (const char *command)
-{
-    bool uses = s_mentions_name (command, strlen (command));
-    char *words = dt_strdup (command);
-    for (char *rest = words; !uses && rest;) {
-        uses = s_is_script_with_name (strsep (&rest, " \t\n'\"|;&()"));
-    }
-    free (words);
-    return uses;
 }

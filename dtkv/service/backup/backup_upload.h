@@ -1,14 +1,11 @@
-// backup_upload - gives the newest scheduled backup, and its log, to the command of the setting backup-upload.
-//
-// The link .uploaded-OWNER in backup-dir names the last backup that the command has taken. So an upload
-// that has failed is still due after a restart. The directory of a log has such a link too.
+// backup_upload - gives a backup, or pieces of its log, to the command of the setting backup-upload.
 
 #ifndef BACKUP_UPLOAD_H
 #define BACKUP_UPLOAD_H
 
 #include <stdatomic.h>
 
-#include "dtkv/service/backup/backup_store.h"
+#include "base/dt_env.h"
 
 typedef struct {
     const char *command; // For a shell. It gets the tar stream, and $DONGTING_BACKUP.
@@ -18,16 +15,15 @@ typedef struct {
     void *context;
 } backup_upload_t;
 
-// Upload the newest backup, unless that has been done. It blocks. It succeeds only if the command has read
-// the whole stream and no stage of it has failed. A failure is logged, except for DT_ERR_INTERRUPTED.
-int backup_upload (const backup_upload_t *options, const backup_store_t *store);
+// What is uploaded.
+typedef struct {
+    const char *path, *name; // Its directory, and the value of $DONGTING_BACKUP.
+    uint64_t first, last;    // The pieces of a log; 0 for a backup.
+} backup_stream_t;
 
-// The same for the pieces up to `count` in the directory of a log. Their stream is named NAME.log.FIRST.
-int backup_upload_log (const backup_upload_t *options, const char *directory, uint64_t count,
-                       const dt_env_t *env);
-
-// Whether a command, or a script that it names by a path, mentions DONGTING_BACKUP. Any other command may
-// write every stream to one place, where a piece of the log must not replace the backup.
-bool backup_upload_uses_name (const char *command);
+// It blocks. It succeeds only if the command has read the whole stream and no stage of it has failed. A
+// failure is logged, except for DT_ERR_INTERRUPTED.
+int backup_upload (const backup_upload_t *options, const backup_stream_t *stream,
+                   const dt_env_t *env);
 
 #endif // BACKUP_UPLOAD_H

@@ -11,7 +11,7 @@ from typing import Any
 from unittest import mock
 
 import lib
-from helpers.monitoring import metrics
+from helpers.monitoring import ANY_PORT, metrics
 from helpers.topics import Topic
 from lib import Node, Workspace
 
@@ -94,3 +94,35 @@ def await_shipped(node: Node) -> None:
         "the log is shipped",
         period_s=0.05,
     )
+
+
+def shipping_node(
+    workspace: Workspace,
+    fill: Callable[[Node], object] = lambda node: None,
+    folder: Path | None = None,
+    **settings: Any,
+) -> tuple[Node, Path]:
+    """Its first backup has data, so no second one follows by itself."""
+    folder = folder or Path(workspace.path, "backups")
+    node = workspace.node(metrics=ANY_PORT, cluster_id=5)
+    node.ctl("put", "-p", "shop.k", "base")
+    fill(node)
+    node.settings.update(backup_dir=folder, backup_log_every="100ms", **settings)
+    node.restart()
+    await_shipped(node)
+    return node, folder
+
+
+def put_and_ship(node: Node, value: str) -> str:
+    """Returns a moment that has the value, and that the shipped log reaches."""
+    node.ctl("put", "shop.k", value)
+    moment = moment_now()
+    await_shipped(node)
+    return moment
+
+
+def restored_value(workspace: Workspace, backup: Path, *flags: str) -> str:
+    node, _ = restored_node(workspace, backup, *flags)
+    value = node.ctl("get", "shop.k").text
+    node.stop()
+    return value
