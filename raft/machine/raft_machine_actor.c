@@ -439,6 +439,7 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
         }
     }
     self->applied = apply->last;
+    raft_machine_note_past (self, log_batch_entry (apply->batch, apply->first));
     if (log_batch_entry (apply->batch, apply->last)->term != self->takes.term) {
         raft_machine_note_term (self, log_batch_entry (apply->batch, apply->last)->term);
     }

@@ -191,7 +191,7 @@ typedef struct {
     size_t stack_bytes; // On which the machine's functions run; 0: a fiber's usual stack.
     void (*grow_heap) (bool ahead); // dt_heap_grow, for large restores and replays. May be NULL.
     const raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
-    const raft_past_gauge_t *past;       // Borrowed. NULL if the machine has no past.
+    raft_past_gauge_t *past;             // Borrowed. NULL if the machine has no past.
     actor_t *log_writer;                 // Set if `past` is.
     raft_held_budget_t *held_budget;     // Borrowed, for replays. NULL: there is no limit.
 } raft_machine_host_options_t;

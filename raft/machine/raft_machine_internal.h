@@ -108,7 +108,7 @@ struct raft_machine_host {
     raft_topic_waiters_t *topic_waiters; // Owned: the reads that wait for messages; or NULL.
     raft_machine_takes_t takes;
 
-    const raft_past_gauge_t *past;   // As in the options,
+    raft_past_gauge_t *past;         // As in the options,
     actor_t *log_writer;             // and so are
     raft_held_budget_t *held_budget; // these.
     raft_machine_past_t *past_reads; // Owned: the replay, and the reads that wait for it; or NULL.
@@ -215,6 +215,9 @@ void raft_machine_refuse_held (raft_machine_host_t *self, int rc);
 // The machine has a past, and has refused a read with this code. Returns true if the read has been taken over.
 bool raft_machine_ask_past (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
                             int code);
+
+// The machine has applied entries, of which this is the first; or with NULL, it has loaded a state.
+void raft_machine_note_past (raft_machine_host_t *self, const log_entry_t *first);
 
 // Give `past_reads`, which must exist, a turn. Call it between entries.
 void raft_machine_serve_past (raft_machine_host_t *self);

@@ -48,6 +48,21 @@ static raft_past_start_t s_earlier (raft_past_start_t one, raft_past_start_t oth
     return (raft_past_start_t){MIN (one.wall_ms, other.wall_ms), MIN (one.index, other.index)};
 }
 
+void raft_machine_note_past (raft_machine_host_t *self, const log_entry_t *first)
+{
+    raft_past_gauge_t *gauge = self->past;
+    if (!gauge) {
+        return;
+    }
+    atomic_store_explicit (&gauge->has_revisions, self->talk.past->has_revisions (self->machine),
+                           memory_order_relaxed);
+    atomic_store (&gauge->applied, self->applied);
+    if (first && atomic_load (&gauge->written_ms) == 0) {
+        const uint64_t now_ms = (uint64_t) self->env->wall_ms (self->env);
+        atomic_store (&gauge->written_ms, first->wall_ms ? MIN (first->wall_ms, now_ms) : now_ms);
+    }
+}
+
 // --- replies -------------------------------------------------------------------------------------
 
 static uint64_t s_earliest_ms (const raft_machine_host_t *self)

@@ -60,5 +60,6 @@ void raft_machine_adopt_state (raft_machine_host_t *self)
     self->committed = self->applied;
     self->mark_span = 0;
     self->mark_index = 0;
+    raft_machine_note_past (self, NULL);
     raft_machine_begin_rest (self);
 }

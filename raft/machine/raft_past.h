@@ -31,6 +31,8 @@ enum {
 typedef struct {
     // Whether a machine of any kind has a past. The other functions are called only if it does.
     bool (*has_past) (const dt_machine_t *live);
+    // Whether clients rely on its history until they discard it themselves.
+    bool (*has_revisions) (const dt_machine_t *live);
     // The machine has just refused a query with this code. Could a replay answer it, and from where?
     bool (*wants_replay) (dt_machine_t *live, const raft_past_query_t *query, int code,
                           raft_past_start_t *start);

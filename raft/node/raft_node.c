@@ -1,5 +1,6 @@
 #include "raft/node/raft_node.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -178,12 +179,19 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     return self;
 }
 
-bool raft_node_make_room (void *argument, vfs_t *inner, bool waits)
+// Neither the reserve nor the past of this disk would make room on another one.
+bool raft_node_make_room (void *argument, vfs_t *inner, const char *path, bool waits)
 {
+    enum { RETRY_NS = 1000 * 1000 * 1000 };
     raft_node_t *self = argument;
-    return raft_node_past_gives_way (self) ||
-           disk_keeper_make_room (self->disk_keeper, inner,
-                                  waits && !atomic_load (&self->stopping));
+    waits = waits && !atomic_load (&self->stopping);
+    char directory[PATH_MAX];
+    const char *slash = strrchr (path, '/');
+    (void) snprintf (directory, sizeof directory, "%.*s", slash ? (int) (slash - path) : 0, path);
+    if (vfs_is_elsewhere (inner, directory)) {
+        return waits && fiber_sleep_unless_stopping (fiber_now_ns () + RETRY_NS) == 0;
+    }
+    return raft_node_past_gives_way (self) || disk_keeper_make_room (self->disk_keeper, inner, waits);
 }
 
 // Whether all groups are so far. Asked again and again while thousands of them start: begins where

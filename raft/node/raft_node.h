@@ -165,7 +165,7 @@ typedef struct {
 raft_node_t *raft_node_new (const raft_node_options_t *options);
 
 // For vfs_bounded_on_full of every lane; of a raft_node_t that has a reserve.
-bool raft_node_make_room (void *self, vfs_t *inner, bool waits);
+bool raft_node_make_room (void *self, vfs_t *inner, const char *path, bool waits);
 
 // The node knows the access rules, and all groups that have not failed have a leader, here or
 // elsewhere. Any thread.

@@ -629,7 +629,9 @@ int raft_node_close_group (raft_node_t *self, uint32_t group_id)
     s_on_ttl (self, hosted, s_remove_from_ttl);
     s_dismiss (hosted);
     s_strike (self, hosted);
-    atomic_fetch_sub (&self->past_budget.bytes, atomic_load (&hosted->past.bytes));
+    if (!atomic_load (&hosted->past.is_elsewhere)) {
+        atomic_fetch_sub (&self->past_budget.disk_bytes, atomic_load (&hosted->past.bytes));
+    }
     if (!hosted->is_hidden && raft_group_failure (hosted->group) == 0) {
         atomic_fetch_sub (&self->alive, 1);
     }

@@ -1,6 +1,7 @@
 #include "raft/snapshot/raft_snapshot_actor.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "actors/actor_host.h"
 #include "base/dt_assert.h"
@@ -49,6 +50,7 @@ static size_t s_message_bytes (uint16_t type)
     case SNAPSHOT_KEEP:
         return sizeof (snapshot_keep_t);
     case SNAPSHOT_ERASE:
+    case SNAPSHOT_EXPIRE:
     case SNAPSHOT_ERASED:
         return sizeof (snapshot_erase_t);
     case SNAPSHOT_TRIM:
@@ -103,7 +105,7 @@ void raft_snapshots_send (raft_snapshots_t *self, uint32_t node_id, uint64_t ter
 
 bool raft_snapshots_lack_room (const raft_snapshots_t *self)
 {
-    return self->options.reserve && disk_reserve_is_short (self->options.reserve);
+    return !self->is_elsewhere && self->options.reserve && disk_reserve_is_short (self->options.reserve);
 }
 
 static int s_prune_once (raft_snapshots_t *self)
@@ -121,8 +123,8 @@ static int s_prune_once (raft_snapshots_t *self)
     if (needed == LISTED_MAX) {
         return 0; // how many more are needed is not known
     }
-    const bool erases = self->base >= self->erased && count > 0 &&
-                        infos[(count < LISTED_MAX ? count : LISTED_MAX) - 1].index < self->erased;
+    const uint64_t gone = MAX (self->base >= self->erased ? self->erased : 0, self->past.expired);
+    const bool erases = count > 0 && infos[MIN (count, LISTED_MAX) - 1].index < gone;
     if (self->base >= self->erased) {
         raft_snapshot_past_end (self, self->erased);
     }
@@ -130,12 +132,12 @@ static int s_prune_once (raft_snapshots_t *self)
     keep = needed > keep ? needed : keep;
     raft_snapshot_past_review (self);
     uint64_t spared[LOG_BASES_MAX + 1] = {self->kept.index};
-    size_t spared_count = fiber_now_ns () < self->kept.until_ns && self->kept.index >= self->erased;
+    size_t spared_count = fiber_now_ns () < self->kept.until_ns && self->kept.index >= self->erased &&
+                          !raft_snapshots_lack_room (self);
     for (uint32_t i = 0; i < self->past.count; i++) {
         spared[spared_count++] = self->past.bases[i].log.index;
     }
-    return snapshot_store_prune_except (self->store, keep, spared,
-                                        raft_snapshots_lack_room (self) ? 0 : spared_count, NULL);
+    return snapshot_store_prune_except (self->store, keep, spared, spared_count, NULL);
 }
 
 // The backup may have many other groups to fetch first.
@@ -242,7 +244,7 @@ static void s_handle (raft_snapshots_t *self, actor_message_t *message)
         raft_snapshot_past_read (self, (machine_base_t *) message);
         return;
     case SNAPSHOT_TRIM:
-        raft_snapshot_past_offer (self, ((snapshot_trim_t *) message)->bytes_limit);
+        raft_snapshot_past_trim (self, (snapshot_trim_t *) message);
         break;
     case LOG_WRITER_RETAINED:
         raft_snapshot_past_on_retained (self, (log_writer_retained_t *) message);

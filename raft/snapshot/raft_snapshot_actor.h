@@ -34,6 +34,7 @@ enum {
     SNAPSHOT_KEEP,       // snapshot_keep_t: not answered
     SNAPSHOT_TRIM,       // snapshot_trim_t, from the actor `past`: not answered
     SNAPSHOT_ERASE,      // snapshot_erase_t: answered by SNAPSHOT_ERASED
+    SNAPSHOT_EXPIRE,     // snapshot_erase_t, to its own disk fiber: answered by SNAPSHOT_ERASED
     // Snapshot actor to group.
     SNAPSHOT_LOADED = 450, // snapshot_loaded_t
     SNAPSHOT_SAVED,        // snapshot_saved_t
@@ -75,6 +76,7 @@ typedef struct {
 typedef struct {
     actor_message_t message;
     uint64_t bytes_limit;
+    bool renews; // Also seal the log and take a snapshot, so that the entries so far can go in their time.
 } snapshot_trim_t;
 
 // At any time, but one after the other, and not while the machine takes a snapshot (one that is

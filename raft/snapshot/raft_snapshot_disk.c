@@ -427,6 +427,12 @@ static void s_on_load (snapshot_disk_t *self, const snapshot_load_t *load)
         s_answer_loaded (self, rc, true);
         return;
     }
+    if (!self->installing) {
+        owner->is_elsewhere = vfs_is_elsewhere (owner->options.vfs, owner->directory);
+        if (owner->options.past) {
+            atomic_store (&owner->options.past->is_elsewhere, owner->is_elsewhere);
+        }
+    }
     if (owner->options.has_history && !self->history) {
         self->history = raft_snapshot_history_new (owner);
     }
@@ -522,6 +528,19 @@ static void s_on_erase (raft_snapshots_t *owner, snapshot_erase_t *erase)
     actor_answer (owner->actor, owner->group, &erase->message);
 }
 
+// The group then gives up the entries that it keeps for lagging nodes, as in an erasure.
+static void s_on_expire (snapshot_disk_t *self, snapshot_erase_t *expire)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    if (self->history && !atomic_load (&owner->options.past->has_revisions)) {
+        raft_snapshot_history_expire (self->history, expire->index);
+    }
+    raft_snapshots_see_error (owner, raft_snapshots_prune (owner));
+    expire->message.type = SNAPSHOT_ERASED;
+    expire->index = expire->index > owner->erased ? expire->index : owner->erased;
+    actor_answer (owner->actor, owner->group, &expire->message);
+}
+
 static void s_handle (snapshot_disk_t *self, actor_message_t *message)
 {
     switch (message->type) {
@@ -530,6 +549,9 @@ static void s_handle (snapshot_disk_t *self, actor_message_t *message)
         break;
     case SNAPSHOT_ERASE:
         s_on_erase (self->snapshots, (snapshot_erase_t *) message);
+        return;
+    case SNAPSHOT_EXPIRE:
+        s_on_expire (self, (snapshot_erase_t *) message);
         return;
     case MACHINE_OPENED:
         s_on_opened (self, (machine_open_t *) message);

@@ -28,6 +28,7 @@ struct snapshot_history {
     s_file_t *chain;         // Owned, oldest first. NULL until it is needed.
     uint32_t count;          // The files in the chain.
     bool has_strays;         // There may be files that are not in the chain.
+    uint64_t expired;        // The machine's index up to which the changes are too old.
     // Saving.
     snapshot_writer_t *writer; // Owned. NULL unless chunks are expected.
     s_file_t fresh;            // The file of the snapshot that is being saved.
@@ -118,8 +119,21 @@ static void s_remove_strays (snapshot_history_t *self)
 void raft_snapshot_history_discard (snapshot_history_t *self)
 {
     self->count = 0;
+    self->expired = 0;
     self->has_strays = true;
     s_remove_strays (self);
+}
+
+void raft_snapshot_history_expire (snapshot_history_t *self, uint64_t index)
+{
+    uint32_t count = 0;
+    while (count < self->count && self->chain[count].index <= index) {
+        self->expired = self->chain[count++].last;
+    }
+    s_drop_oldest (self, count);
+    if (!self->writer && !self->is_written) { // Otherwise the fresh file would count as a stray.
+        s_remove_strays (self);
+    }
 }
 
 // --- saving --------------------------------------------------------------------------------------
@@ -198,7 +212,8 @@ bool raft_snapshot_history_save (snapshot_history_t *self, const machine_snapsho
         s_give_up_saving (self, dt_error_text (rc));
         return false;
     }
-    s_ask (self, &(raft_history_span_t){previous.last, span->last});
+    s_ask (self,
+           &(raft_history_span_t){self->continues ? previous.last : self->expired, span->last});
     return true;
 }
 

@@ -35,6 +35,9 @@ bool raft_snapshot_history_load (snapshot_history_t *self, const snapshot_info_t
 // The machine has answered that piece with `rc`. Returns true if it has been sent another.
 bool raft_snapshot_history_go_on (snapshot_history_t *self, int rc);
 
+// Delete the files of the snapshots up to this one, and do not save their changes again.
+void raft_snapshot_history_expire (snapshot_history_t *self, uint64_t index);
+
 // Delete all files, because the machine now has a snapshot from another node.
 void raft_snapshot_history_discard (snapshot_history_t *self);
 

@@ -3,7 +3,7 @@
 //
 // Fibers, all of the actor's group: "main" takes messages and never waits for anything else; "disk"
 // saves and loads (raft_snapshot_disk.c); "receive" takes in what a leader sends; one "send" for
-// each node that is sent to; "read" answers clients; "base" reads for a replay; "prune". All but the first live as long as they have
+// each node that is sent to; "read" answers clients; "base" reads for a replay; "prune"; "measure". All but the first live as long as they have
 // something to do. They share the store, which allows that, and the fields below.
 
 #ifndef RAFT_SNAPSHOT_INTERNAL_H
@@ -35,6 +35,9 @@ typedef struct {
     raft_base_t bases[LOG_BASES_MAX]; // Oldest first. The last one is what the group stands on.
     uint32_t count;
     bool has_unneeded; // A former base is still to be removed.
+    uint64_t expired;  // The newest base that is too old. No file from before it may stay.
+    uint64_t disk_bytes_max; // What a disk of the group's own allows; 0 until it has been measured.
+    bool is_measuring;
 } raft_past_t;
 
 struct raft_snapshots {
@@ -50,6 +53,7 @@ struct raft_snapshots {
     uint64_t erased;                  // Of the last snapshot_erase_t; or 0.
     uint64_t origin;                  // Of the snapshots that it receives.
     bool pruning, prune_again;        // one fiber prunes, another wanted to
+    bool is_elsewhere;                // The group is not on the disk that has the reserve.
     bool disk_failed;                 // the group was told so
     snapshot_disk_t *disk;            // owned
     snapshot_receiver_t *receiver;    // owned
@@ -96,8 +100,8 @@ uint32_t raft_snapshots_level (const snapshot_reader_t *reader);
 // Choose the bases anew from the files, and offer them to the log writer. This waits for the disk.
 void raft_snapshot_past_review (raft_snapshots_t *self);
 
-// Offer the present bases that are not too old.
-void raft_snapshot_past_offer (raft_snapshots_t *self, uint64_t bytes_limit);
+// Drop the bases that are too old, and offer the others.
+void raft_snapshot_past_trim (raft_snapshots_t *self, const snapshot_trim_t *trim);
 
 // Give up the bases below an index. They go, with their log, at the next raft_snapshots_prune.
 void raft_snapshot_past_end (raft_snapshots_t *self, uint64_t index);

@@ -231,6 +231,15 @@ int log_store_begin_erasure (log_store_t *self);
 // DT_ERR_AGAIN, DT_ERR_NO_SPACE: try again later.
 int log_store_end_erasure (log_store_t *self, uint64_t id);
 
+// The first step alone, so that the entries so far can go without the later ones. It also deletes the torn tails.
+int log_store_seal (log_store_t *self);
+
+// Whether the file that is being written has an entry up to this index.
+bool log_store_is_unsealed (const log_store_t *self, uint64_t index);
+
+// Recycle none of the files before the one that is being written.
+void log_store_stop_recycling (log_store_t *self);
+
 // Read the id that was noted last; 0 if there is none.
 uint64_t log_store_last_erasure (const log_store_t *self);
 

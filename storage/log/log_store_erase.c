@@ -95,6 +95,27 @@ static int s_delete_torn (const log_store_t *self)
     return rc ? rc : self->vfs->ops->sync_directory (self->vfs, self->directory);
 }
 
+int log_store_seal (log_store_t *self)
+{
+    int rc = log_store_begin_erasure (self);
+    if (rc) {
+        return rc;
+    }
+    rc = s_delete_torn (self);
+    return rc ? log_store_fail (self, rc, "removing a torn tail") : 0;
+}
+
+bool log_store_is_unsealed (const log_store_t *self, uint64_t index)
+{
+    const uint64_t first = self->segments[self->segment_count - 1]->header.first_index;
+    return first <= index && first <= self->last_index;
+}
+
+void log_store_stop_recycling (log_store_t *self)
+{
+    self->erased_seq = log_store_current (self)->header.prev_seq;
+}
+
 static int s_write_id (const log_store_t *self, uint64_t id)
 {
     vfs_file_t *file;

@@ -31,6 +31,7 @@ static size_t s_message_bytes (uint16_t type)
     case LOG_WRITER_SEALED:
         return sizeof (log_writer_index_t);
     case LOG_WRITER_REPAIRED:
+    case LOG_WRITER_SEAL:
         return sizeof (actor_message_t);
     case LOG_WRITER_READ:
         return sizeof (log_writer_read_t);
@@ -209,12 +210,16 @@ static void s_read (log_writer_t *self, const log_writer_read_t *read)
     done->first = read->first;
     done->cookie = read->cookie;
     log_writer_await_checkpoint (self, read->first);
+    const bool was_durable = read->first <= log_store_durable (self->store);
     done->rc = log_store_read (self->store, read->first, read->last, read->bytes_max, &done->batch);
     if (log_store_term (self->store, read->first - 1, &done->previous_term) != 0) {
         done->previous_term = 0;
     }
     done->is_compacted = read->first < log_store_first (self->store);
     if (read->is_optional) {
+        if (done->rc == DT_ERR_NOT_FOUND && !done->is_compacted && was_durable) {
+            done->rc = DT_ERR_CORRUPT; // Its file is missing.
+        }
         actor_answer (self->actor, read->reply_to ? read->reply_to : self->owner, &done->message);
         return;
     }
@@ -425,6 +430,9 @@ static void s_handle (log_writer_t *self, actor_message_t *message)
         break;
     case LOG_WRITER_ERASE:
         log_writer_on_erase (self, ((log_writer_index_t *) message)->index);
+        break;
+    case LOG_WRITER_SEAL:
+        log_writer_seal (self, UINT64_MAX);
         break;
     case LOG_WRITER_RETAIN:
         free (self->retain);

@@ -64,6 +64,7 @@ enum {
                          // again after each RESET
     LOG_WRITER_ERASE,    // log_writer_index_t with an id: delete all present files, unless that was
                          // done for this id. Answered by SEALED, and again if a cut passes it
+    LOG_WRITER_SEAL,     // actor_message_t: go on in a fresh file (log_store_seal). Not answered
     // Log writer to owner.
     LOG_WRITER_OPENED = 150, // log_writer_opened_t
     LOG_WRITER_APPENDED,     // log_writer_appended_t
@@ -192,6 +193,7 @@ typedef struct {
     actor_message_t message;
     actor_t *reply_to;
     uint64_t bytes_limit;
+    uint64_t expired;                // The entries up to this one are too old to stay in any file.
     uint32_t count;                  // At least 1.
     log_base_t bases[LOG_BASES_MAX]; // Oldest first.
 } log_writer_retain_t;

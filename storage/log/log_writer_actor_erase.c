@@ -1,6 +1,10 @@
 // How the log writer takes part in an erasure (raft_group_erasure.c).
 //
 //     NONE --ERASE--> WANTED --a fresh segment--> SEALED --COMPACT--> COVERED --old files gone--> NONE
+//
+// The past needs only the fresh segment, because the old ones go when they are too old:
+//
+//     NONE --SEAL--> SEAL_ONLY --a fresh segment--> NONE
 
 #include <inttypes.h>
 
@@ -21,6 +25,41 @@ void log_writer_on_erase (log_writer_t *self, uint64_t id)
         self->erasure.id = id;
         self->erasure.ticket = 0;
         s_enter (self, LOG_ERASURE_WANTED);
+    }
+}
+
+void log_writer_seal (log_writer_t *self, uint64_t index)
+{
+    if (self->store && self->erasure.stage == LOG_ERASURE_NONE &&
+        log_store_is_unsealed (self->store, index)) {
+        s_enter (self, LOG_ERASURE_SEAL_ONLY);
+    }
+}
+
+// A full disk needs its spare segments more. The file is then sealed when its entries are too old.
+static void s_seal (log_writer_t *self)
+{
+    const disk_reserve_t *reserve = self->options.reserve;
+    if (self->no_spare || (reserve && disk_reserve_is_short (reserve))) {
+        s_enter (self, LOG_ERASURE_NONE);
+        return;
+    }
+    int64_t *write = log_writer_begin_write (self);
+    const int rc = log_store_seal (self->store);
+    log_writer_end_write (self, write, rc);
+    if (rc == DT_ERR_AGAIN) {
+        self->erasure.due_ns = fiber_now_ns () + RETRY_NS;
+        return;
+    }
+    s_enter (self, LOG_ERASURE_NONE);
+    if (rc == 0) {
+        log_writer_share_on_new_segment (self);
+        if (self->options.journal) {
+            (void) log_journal_purge (self->options.journal, &(uint64_t){0});
+        }
+        log_writer_compact (self);
+    } else if (rc != DT_ERR_NO_SPACE) {
+        log_writer_fail (self, rc);
     }
 }
 
@@ -51,13 +90,17 @@ void log_writer_erasure_on_compact (log_writer_t *self)
 int64_t log_writer_erasure_due_ns (const log_writer_t *self)
 {
     const log_erasure_stage_t stage = self->erasure.stage;
-    return !self->failed && (stage == LOG_ERASURE_WANTED || stage == LOG_ERASURE_COVERED)
+    return !self->failed && stage != LOG_ERASURE_NONE && stage != LOG_ERASURE_SEALED
                ? self->erasure.due_ns
                : FIBER_FOREVER;
 }
 
 void log_writer_erase (log_writer_t *self)
 {
+    if (self->erasure.stage == LOG_ERASURE_SEAL_ONLY) {
+        s_seal (self);
+        return;
+    }
     const bool begins = self->erasure.stage == LOG_ERASURE_WANTED;
     int64_t *write = log_writer_begin_write (self);
     // What a repair has set aside may be the only copy of some entries, and goes when the repair ends.

@@ -24,6 +24,7 @@ enum { WRITES_MAX = LOG_FLIGHTS_MAX + 2 }; // flushes, the journal's, and what t
 // See log_writer_actor_erase.c.
 typedef enum {
     LOG_ERASURE_NONE,
+    LOG_ERASURE_SEAL_ONLY,
     LOG_ERASURE_WANTED,
     LOG_ERASURE_SEALED,
     LOG_ERASURE_COVERED,
@@ -154,6 +155,8 @@ void log_writer_retain (log_writer_t *self);
 
 // log_writer_actor_erase.c
 void log_writer_on_erase (log_writer_t *self, uint64_t id);
+// Go on in a fresh file soon, if the present one has an entry up to this index.
+void log_writer_seal (log_writer_t *self, uint64_t index);
 void log_writer_erasure_on_cut (log_writer_t *self);
 void log_writer_erasure_on_compact (log_writer_t *self);
 // When to call log_writer_erase, which takes the next step. No flush may be in progress then.

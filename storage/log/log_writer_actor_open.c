@@ -297,6 +297,9 @@ static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_s
     if (rc == 0) {
         log_writer_share_begin (self, path);
     }
+    if (rc == 0 && self->options.keeps_past) {
+        log_store_stop_recycling (self->store); // A spare would keep their values beyond their time.
+    }
     self->unverified_until = report.skipped_until;
     self->has_aside = report.has_aside;
     self->commit = value->commit;

@@ -47,10 +47,12 @@ void log_writer_retain (log_writer_t *self)
         if (bytes < retain->bytes_limit && s_continues (self->store, base)) {
             retained->index = base->index;
             retained->bytes = bytes;
-            self->unretained = MAX (base->index, 1) - 1; // The base's own entry has its time.
+            // The base's own entry has its time.
+            self->unretained = base->index - (base->index > retain->expired);
             break;
         }
     }
+    log_writer_seal (self, retain->expired);
     log_writer_compact (self);
     actor_answer (self->actor, retain->reply_to, &retained->message);
 }

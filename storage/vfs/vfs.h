@@ -111,4 +111,11 @@ static inline uint64_t vfs_device (vfs_t *self, const char *path)
     return self->ops->device ? self->ops->device (self, path) : 0;
 }
 
+// Whether a directory is known to be on another file system than the root.
+static inline bool vfs_is_elsewhere (vfs_t *self, const char *path)
+{
+    const uint64_t device = vfs_device (self, path), root = vfs_device (self, "");
+    return device != 0 && root != 0 && device != root;
+}
+
 #endif // VFS_H

@@ -57,10 +57,10 @@ static s_file_t *s_file (vfs_file_t *file)
 }
 
 // Whether a call that ended so is to be tried again.
-static bool s_again (const vfs_bounded_t *self, int rc, bool waits)
+static bool s_again (const vfs_bounded_t *self, const char *path, int rc, bool waits)
 {
     return rc == DT_ERR_NO_SPACE && self->make_room &&
-           self->make_room (self->room_argument, self->inner, waits);
+           self->make_room (self->room_argument, self->inner, path, waits);
 }
 
 static int64_t s_now_ns (const vfs_bounded_t *self)
@@ -241,7 +241,7 @@ static int s_open (vfs_t *vfs, const char *path, int flags, vfs_file_t **opened)
     int rc;
     do {
         rc = self->inner->ops->open (self->inner, path, flags, &inner);
-    } while (s_again (self, rc, false));
+    } while (s_again (self, path, rc, false));
     if (rc != 0) {
         return rc;
     }
@@ -294,7 +294,7 @@ static int s_write (vfs_file_t *base, const void *buffer, size_t bytes, uint64_t
         file->unsynced = true;
         do {
             rc = file->inner->ops->write (file->inner, buffer, bytes, offset);
-        } while (s_again (file->owner, rc, false));
+        } while (s_again (file->owner, file->path, rc, false));
         rc = s_end (file, rc);
     }
     return rc;
@@ -322,7 +322,7 @@ static int s_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uin
         do { // all bytes again: what a failed sync left of them is not known
             rc = file->inner->ops->write_sync (file->inner, buffer, bytes, offset);
         } while (rc == DT_ERR_NO_SPACE &&
-                 s_again (file->owner, rc, s_reaches (file, offset + bytes)));
+                 s_again (file->owner, file->path, rc, s_reaches (file, offset + bytes)));
         s_note_progress (file->owner, began_ns, rc);
         file->stays = file->stays || rc != 0;
         rc = s_end (file, rc);
@@ -359,7 +359,7 @@ static int s_allocate (vfs_file_t *base, uint64_t bytes)
     int rc = s_begin (file);
     if (rc == 0) {
         rc = file->inner->ops->allocate (file->inner, bytes);
-        (void) s_again (file->owner, rc, false); // perhaps less will do now: the caller decides
+        (void) s_again (file->owner, file->path, rc, false); // perhaps less will do now: the caller decides
         rc = s_end (file, rc);
     }
     return rc;
@@ -372,7 +372,7 @@ static int s_clear (vfs_file_t *base, uint64_t offset, uint64_t bytes)
     if (rc == 0) {
         const vfs_ops_t *ops = file->inner->ops;
         rc = ops->clear ? ops->clear (file->inner, offset, bytes) : DT_ERR_UNSUPPORTED;
-        (void) s_again (file->owner, rc, false); // as after allocate, the caller decides
+        (void) s_again (file->owner, file->path, rc, false); // as after allocate, the caller decides
         rc = s_end (file, rc);
     }
     return rc;

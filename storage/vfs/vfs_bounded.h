@@ -24,8 +24,8 @@ vfs_bounded_t *vfs_bounded_new (vfs_t *inner, uint32_t open_max);
 // Called when there is no space for something. True: some was made, and what was to be written is
 // written again, all of it; who wanted to allocate is told, and may try again. waits: the place has
 // been allocated before, so nobody reckons with this; a file system that copies on write may want
-// new room all the same. Then it had better wait for some. inner: for calls about it.
-typedef bool (vfs_make_room_fn) (void *argument, vfs_t *inner, bool waits);
+// new room all the same. Then it had better wait for some. inner: for calls about it. path: of the file.
+typedef bool (vfs_make_room_fn) (void *argument, vfs_t *inner, const char *path, bool waits);
 void vfs_bounded_on_full (vfs_bounded_t *self, vfs_make_room_fn *make_room, void *argument);
 
 // Keep vfs_progress_ns at this place, which is borrowed and which the threads of a node share. The

@@ -474,6 +474,24 @@ START_TEST (the_past_gives_way_before_a_write_is_refused)
 }
 END_TEST
 
+START_TEST (a_small_past_outlasts_a_disk_that_another_group_fills)
+{
+    s_setup (1, (few_node_t){.past_age_ms = HOUR_MS, .reserve_bytes = 4096 * KIB});
+    s_write (0, false);
+    s_write (0, false);
+    s_make_noise (1, 4);
+    s_make_noise (FEW_GUEST, 200);
+    const uint32_t id = s_leader (1);
+    vfs_sim_disk_t *disk = s_world.lan.nodes[id].disk;
+    const uint64_t used_bytes = vfs_sim_used_bytes (disk);
+    vfs_sim_set_faults (disk, &(vfs_sim_faults_t){.capacity_bytes = used_bytes});
+    s_make_noise (FEW_GUEST, 40);
+    few_nodes_pass (&s_world, 3000);
+    ck_assert_uint_lt (vfs_sim_used_bytes (disk), used_bytes - 512 * KIB);
+    ck_assert_msg (s_judge_time (s_states[1].from_ms), "%s", s_world.text);
+}
+END_TEST
+
 // A replay meets the damage, and then a start does.
 START_TEST (damage_to_the_past_stops_no_group)
 {
@@ -631,6 +649,48 @@ START_TEST (an_erasure_reaches_all_files_despite_crashes)
 }
 END_TEST
 
+static void s_pass_minutes (int minutes)
+{
+    for (int passed = 0; passed < minutes; passed += 5) {
+        s_world.lan.epoch_ms += 5 * 60000;
+        few_nodes_pass (&s_world, 3000);
+    }
+}
+
+enum { TRICKLE = 1, RESTARTS = 2, BUSY = 4 };
+
+// Too little is written for a snapshot, or so much that segments are recycled.
+START_TEST (a_replaced_value_leaves_all_files_after_its_time)
+{
+    s_setup ((uint64_t) _i + 1, (few_node_t){.past_age_ms = HOUR_MS});
+    s_write (0, false);
+    s_make_noise (1, _i & BUSY ? 100 : 0);
+    s_put_text ("secret", s_secret);
+    s_make_noise (1, _i & BUSY ? 100 : 0);
+    s_put_text ("secret", "new");
+    s_write (0, false);
+    for (int minutes = 0; minutes < 100; minutes += 10) {
+        if (minutes == 50) {
+            ck_assert_int_gt (s_files_with_secret (s_leader (1)), 0);
+            ck_assert_msg (s_judge_time (s_states[1].from_ms), "%s", s_world.text);
+        }
+        if (_i & TRICKLE) {
+            s_write (1, false);
+        }
+        if (_i & RESTARTS) {
+            s_restart (1 + s_below (FEW_NODES));
+        }
+        s_pass_minutes (10);
+    }
+    for (uint32_t id = 1; id <= FEW_NODES; id++) {
+        ck_assert_msg (s_files_with_secret (id) == 0, "node %u", id);
+    }
+    s_write (0, false);
+    ck_assert_msg (s_judge_time (s_now_ms () - HOUR_MS + 60000), "%s", s_world.text);
+    ck_assert (!few_nodes_logged (&s_world, "REPAIR"));
+}
+END_TEST
+
 // The first state is refused at once, and the refusal names a time that works and is not after this one.
 static void s_expect_shortened_to (uint64_t time_ms)
 {
@@ -674,6 +734,8 @@ int main (void)
     tcase_add_test (tcase, a_time_before_the_group_began_or_in_the_future_is_refused);
     tcase_add_test (tcase, a_plain_index_starts_no_replay);
     tcase_add_loop_test (tcase, the_past_gives_way_before_a_write_is_refused, 0, 2);
+    tcase_add_test (tcase, a_small_past_outlasts_a_disk_that_another_group_fills);
+    tcase_add_loop_test (tcase, a_replaced_value_leaves_all_files_after_its_time, 0, 8);
     tcase_add_test (tcase, damage_to_the_past_stops_no_group);
     tcase_add_test (tcase, an_erased_path_is_refused_by_the_replay_and_others_are_not);
     tcase_add_loop_test (tcase, the_first_write_after_an_erasure_can_be_undone, 0, 2);

@@ -18,8 +18,9 @@ static disk_reserve_t *s_reserve;
 static dt_env_t s_env;
 static int s_waits; // times somebody was ready to wait
 
-static bool s_make_room (void *argument, vfs_t *inner, bool waits)
+static bool s_make_room (void *argument, vfs_t *inner, const char *path, bool waits)
 {
+    (void) path;
     s_waits += waits;
     return disk_reserve_give (argument, inner);
 }

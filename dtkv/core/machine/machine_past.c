@@ -10,6 +10,11 @@ static dtkv_store_t *s_store (const dt_machine_t *machine)
     return dtkv_machine_store ((dt_machine_t *) machine);
 }
 
+static bool s_has_revisions (const dt_machine_t *live)
+{
+    return dtkv_store_tree (s_store (live))->tracks != nullptr;
+}
+
 static bool s_wants_replay (dt_machine_t *live, const raft_past_query_t *query, int code,
                             raft_past_start_t *start)
 {
@@ -60,6 +65,7 @@ static uint64_t s_earliest_ms (const dt_machine_t *live, raft_past_start_t oldes
 
 const raft_past_ops_t machine_past_ops = {
     .has_past = dtkv_machine_is,
+    .has_revisions = s_has_revisions,
     .wants_replay = s_wants_replay,
     .new_replay = s_new_replay,
     .forget_queries = s_forget_queries,
