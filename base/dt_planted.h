@@ -321,6 +321,8 @@
        "a restore to a moment keeps a decision without the parts that were prepared for it")       \
     X (MOMENT_SPLITS_MOVE, "moment-splits-move", "a restore to a moment keeps half of a move")     \
     X (PAST_CUT_LATE, "past-cut-late", "a read of the past has the first write after its time")    \
+    X (GRANT_REACHES_BACK, "grant-reaches-back", "a new reader sees values from before its grant") \
+    X (TEAM_KEEPS_UNDONE, "team-keeps-undone", "a team's past has a write that was taken back")    \
     X (PAST_CUT_GUESSED, "past-cut-guessed",                                                       \
        "a read of the past trusts the time of a write although the clock was set back")            \
     X (CROSS_READS_UNCLAIMED, "cross-reads-unclaimed",                                             \

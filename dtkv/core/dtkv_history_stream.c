@@ -32,7 +32,6 @@ typedef enum { RECORD_HEADER = 1, RECORD_EVENT, RECORD_RESTART, RECORD_END, RECO
 enum {
     PREFIX_BYTES = 5, // Of a bin 32.
     RECORD_BYTES_MAX = 2 * DTKV_VALUE_BYTES_CEILING + DTKV_KEY_BYTES_CEILING + 1024,
-    META_ELEMENTS = 9,
     SLOTS_MAX = 256 * 1024,
 };
 
@@ -249,25 +248,6 @@ static int s_take_header (dtkv_history_loader_t *self, msgpack_cursor_t *cursor)
     return 0;
 }
 
-// Readers of the history assert that an image is [flags, value or nil, meta].
-static bool s_is_image (msgpack_slice_t image)
-{
-    if (image.bytes == 0) {
-        return true;
-    }
-    msgpack_cursor_t cursor = dtkv_cursor_of (image.data, image.bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    msgpack_cursor_uint_max (&cursor, UINT8_MAX);
-    if (!msgpack_cursor_take_nil (&cursor)) {
-        msgpack_cursor_bytes (&cursor);
-    }
-    const uint32_t meta_elements = msgpack_cursor_array (&cursor);
-    for (int i = 0; i < META_ELEMENTS; i++) {
-        msgpack_cursor_uint (&cursor);
-    }
-    return elements == 3 && meta_elements == META_ELEMENTS && msgpack_cursor_finished (&cursor);
-}
-
 static msgpack_slice_t s_take_before (const dtkv_history_loader_t *self, msgpack_cursor_t *cursor)
 {
     if (msgpack_cursor_has_bytes (cursor)) {
@@ -291,7 +271,8 @@ static int s_take_event (dtkv_history_loader_t *self, msgpack_cursor_t *cursor)
     dtkv_path_t path;
     if (!msgpack_cursor_finished (cursor) || index < self->index_min || name.bytes == 0 ||
         dtkv_path_parse (&path, name.data, name.bytes, &DTKV_LIMITS_WIDEST) != 0 ||
-        before.bytes + after.bytes == 0 || !s_is_image (before) || !s_is_image (after)) {
+        before.bytes + after.bytes == 0 || !dtkv_image_is_sound (before) ||
+        !dtkv_image_is_sound (after)) {
         return DT_ERR_CORRUPT;
     }
     dtkv_history_add (&self->history, index, name, before, after);

@@ -16,6 +16,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/dtkv_teams_stream.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_permit.h"
@@ -37,6 +38,7 @@ struct dtkv_restore {
     uint32_t *foreseen_bytes;   // Owned. The parent_bytes of foreseen_path.
     uint32_t depth;             // parents known; 0 before the root
     session_load_t load;
+    dtkv_teams_loader_t teams;
     size_t module;              // The first one that may have further records.
     bool is_in_modules;         // The nodes and the sessions are over.
     uint64_t offset;            // Bytes of the records that were taken.
@@ -94,6 +96,7 @@ void dtkv_restore_destroy (dtkv_restore_t **self_p)
     dt_buffer_deinit (&self->pending);
     dt_buffer_deinit (&self->path);
     dt_buffer_deinit (&self->foreseen_path);
+    dtkv_teams_loader_deinit (&self->teams);
     free (self->foreseen_bytes);
     free (self->parents);
     free (self->parent_bytes);
@@ -158,6 +161,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     self->store->restored_ms = self->header.restored_ms;
     self->store->cluster_time_ms = self->header.cluster_time_ms;
     dtkv_store_agree (self->store, &self->header.agreed);
+    self->teams = (dtkv_teams_loader_t){self->store->tree.teams, .index_max = self->header.applied_index};
     self->header_read = true;
     return (s_take_t) whole;
 }
@@ -389,6 +393,9 @@ static s_take_t s_take_for_module (dtkv_restore_t *self, const uint8_t *data, si
         if (taken != DTKV_NOT_MINE) {
             return taken;
         }
+    }
+    if (data[0] == DTKV_RECORD_TEAMS && self->header.required >= DTKV_SNAPSHOT_LEVEL_14) {
+        return dtkv_teams_loader_take (&self->teams, data, bytes);
     }
     return data[0] == DTKV_RECORD_END ? s_take_end (self, data, bytes) : DT_ERR_CORRUPT;
 }

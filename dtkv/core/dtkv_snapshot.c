@@ -25,6 +25,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/dtkv_teams_stream.h"
 #include "dtkv/core/tree/dtkv_node_record.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
@@ -48,6 +49,7 @@ struct dtkv_snapshot {
     dtkv_order_t overlay;   // owned nodes under their sort keys
     dt_buffer_t key;        // scratch
     size_t saved;           // How many modules have written all their records.
+    dtkv_teams_writer_t teams;
 };
 
 enum {
@@ -149,6 +151,13 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     if (store->agreed.sessions_max > 0 || store->restored_ms > 0 || store->tree.erased > 0 ||
         store->tree.erasures.bytes > 0 || store->tree.spared > 0) {
         dtkv_header_require (&self->header, DTKV_SNAPSHOT_LEVEL_13);
+    }
+    if (dtkv_teams_exist (store->tree.teams)) {
+        const uint64_t now_ms = dtkv_most (store->tree.teams->setbacks.wall_ms, store->read_wall_ms);
+        dtkv_teams_expire (store->tree.teams, now_ms);
+        dtkv_teams_writer_init (&self->teams, store->tree.teams,
+                                (dtkv_dated_t){store->applied_index, now_ms});
+        dtkv_header_require (&self->header, DTKV_SNAPSHOT_LEVEL_14);
     }
     DTKV_CALL (DTKV_SAVING_ORDER, format, store, &self->header);
     dt_assert (self->header.required <= DTKV_SNAPSHOT_NEWEST);
@@ -332,7 +341,8 @@ void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *o
             }
         }
     }
-    if (self->stage == STAGE_END && s_next_modules (self, end, out) && out->bytes < end) {
+    if (self->stage == STAGE_END && s_next_modules (self, end, out) &&
+        dtkv_teams_writer_next (&self->teams, end, out) && out->bytes < end) {
         dtkv_record_write_end (self->digest, out);
         self->stage = STAGE_DONE;
     }
@@ -365,5 +375,6 @@ void dtkv_snapshot_destroy (dtkv_snapshot_t **self_p)
     dt_buffer_deinit (&self->passed_key);
     dt_buffer_deinit (&self->key);
     dt_buffer_deinit (&self->heads);
+    dtkv_teams_writer_deinit (&self->teams);
     free (self);
 }

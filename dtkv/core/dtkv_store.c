@@ -35,6 +35,9 @@ static void s_announce (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
     }
     DTKV_ENTRY_ORDER (TELL, )
 #undef TELL
+    if (dtkv_teams_exist (tree->teams)) {
+        dtkv_teams_listen (tree->teams, notice);
+    }
 }
 
 static void s_check_limits (const dtkv_limits_t *limits)
@@ -69,6 +72,9 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     self->history_saved_above = options->history_saved_above;
     self->tree.group_id = options->group_id;
     self->tree.history = options->history_bytes_max ? &self->history : NULL;
+    if (options->teams_budget) {
+        (void) dtkv_teams_new (&self->tree, options->teams_budget, options->memory);
+    }
     self->tree.audit = options->audit;
     self->on_act = options->on_act;
     self->act_argument = options->act_argument;
@@ -88,6 +94,7 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     *self_p = NULL;
     dt_assert (!self->snapshot);
     DTKV_CALL (DTKV_ENTRY_ORDER, deinit, self);
+    dtkv_teams_destroy (&self->tree.teams);
     dtkv_switches_deinit (&self->switches);
     dtkv_sessions_deinit (&self->sessions);
     dtkv_history_deinit (&self->history);
@@ -110,6 +117,7 @@ void dtkv_store_renew_access (dtkv_store_t *self)
         dtkv_access_renew (&self->access, &self->tree, &self->usual);
         dt_buffer_deinit (&self->tree.access_paths);
         self->tree.has_new_access = false;
+        self->rules_index = self->applied_index;
     }
 }
 
@@ -178,6 +186,11 @@ void dtkv_store_guard_by (dtkv_store_t *self, const dtkv_access_t *newer)
 const dtkv_access_t *dtkv_store_access (const dtkv_store_t *self)
 {
     return self->newer ? self->newer : &self->access;
+}
+
+uint64_t dtkv_store_rules_index (const dtkv_store_t *self)
+{
+    return dtkv_since_rules_index (&self->access, dtkv_store_access (self), self->rules_index);
 }
 
 // --- writes --------------------------------------------------------------------------------------
@@ -262,7 +275,6 @@ static __attribute__ ((noinline)) void s_report (const dtkv_store_t *self, const
         .index = self->applied_index,
         .log_index = dtkv_store_log_index (self),
         .group_id = self->tree.group_id,
-        .has_level_13 = self->agreed.has_level_13,
         .outcome = outcome,
         .reply = reply,
         .access = &self->access,
@@ -400,7 +412,7 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *sent, dt_buffe
     if (__builtin_expect (self->tree.remains != NULL, 0)) {
         dtkv_temporaries_purge_earliest (&self->tree.temporaries);
     }
-    if (__builtin_expect (self->history.focus != NULL, 0)) {
+    if (__builtin_expect (self->history.focus || dtkv_teams_exist (self->tree.teams), 0)) {
         dtkv_store_note_writer (self, entry);
     }
     self->who = NULL;
@@ -414,6 +426,10 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *sent, dt_buffe
     }
     if (self->history.bytes_max) {
         dtkv_store_finish_history (self, entry);
+    }
+    if (self->tree.teams && (self->access.rules || dtkv_teams_exist (self->tree.teams))) {
+        dtkv_teams_finish (self->tree.teams, (dtkv_dated_t){self->applied_index, entry->wall_ms},
+                           &self->switches);
     }
     DTKV_CALL_HOT (after_entry, self);
     return entry->operation == PROTOCOL_TRANSACTION
@@ -441,6 +457,9 @@ void dtkv_store_skip (dtkv_store_t *self, uint64_t last, uint64_t next)
 {
     dt_assert (next > last);
     dtkv_switches_skip (&self->switches, (dtkv_skip_t){last, next});
+    if (dtkv_teams_exist (self->tree.teams)) {
+        dtkv_switches_skip (&self->tree.teams->switches, (dtkv_skip_t){last, next});
+    }
     DTKV_CALL (DTKV_ENTRY_ORDER, hooks->skip, &self->tree, last, next);
     self->tree.index_offset += next - last;
     self->tree.migration->is_used |= self->agreed.has_level_13; // That saves the offset.
@@ -593,5 +612,6 @@ void dtkv_store_check (const dtkv_store_t *self)
     dt_assert ((self->snapshot != NULL) == (self->tree.capture != NULL));
     dt_assert ((self->snapshot != NULL) == self->sessions.snapshot);
     dtkv_history_check (&self->history);
+    dtkv_teams_check (self->tree.teams);
     dt_assert (dtkv_store_digest (self) == dtkv_store_digest_recompute (self));
 }

@@ -24,6 +24,7 @@
 #include "raft/session/dtkv_result.h"
 #include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_switches.h"
+#include "dtkv/core/tree/dtkv_team.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/machine/dt_machine.h"
 #include "raft/machine/raft_relay.h"
@@ -50,6 +51,8 @@ typedef struct dtkv_store_options {
                                 // none, and no watches
     dtkv_history_share_t *history_share; // borrowed: with other stores of the node; NULL: none
     struct dtkv_focus *focus; // Borrowed, for a replay of the past (dtkv_focus.h); otherwise NULL.
+    dtkv_teams_budget_t *teams_budget; // Borrowed; NULL if teams get no histories of their own.
+    const raft_memory_t *memory;       // Borrowed: the node's, for those histories. May be NULL.
     uint64_t history_saved_above; // A history with a higher limit is saved with snapshots. 0: none is.
     uint32_t group_id;        // by which moves name a tree
     struct dtkv_audit *audit; // borrowed: hears what entries did (dtkv_audit.h); NULL: nobody does
@@ -155,6 +158,10 @@ void dtkv_store_guard_by (dtkv_store_t *self, const dtkv_access_t *newer);
 
 // Those by which reads and watches are judged.
 const dtkv_access_t *dtkv_store_access (const dtkv_store_t *self);
+
+// All entries after this index were applied under the rules that judge reads. UINT64_MAX if the group has yet
+// to get those.
+uint64_t dtkv_store_rules_index (const dtkv_store_t *self);
 
 // Index of the last applied entry, 0 before the first. Like all indexes that the store gives out, it
 // is the entry's position in the log plus the tree's index_offset.

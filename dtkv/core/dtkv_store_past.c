@@ -9,8 +9,7 @@
 #include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_past.h"
 
-// Fill in the request's `marked`. Returns whether it has any mark.
-static bool s_find_marks (uint16_t operation, dtkv_request_t *request)
+bool dtkv_store_find_marks (uint16_t operation, dtkv_request_t *request)
 {
     dtkv_scan_request_t *scan = &request->scan;
     if (operation != PROTOCOL_GET_AT && operation != PROTOCOL_RANGE_LIST &&
@@ -38,7 +37,7 @@ static int s_refuse_future (const dtkv_store_t *self)
 int dtkv_store_remove_marks (const dtkv_store_t *self, uint16_t operation, dtkv_request_t *request)
 {
     dtkv_scan_request_t *scan = &request->scan;
-    if (!s_find_marks (operation, request)) {
+    if (!dtkv_store_find_marks (operation, request)) {
         return 0;
     }
     const dtkv_view_t view = dtkv_store_view (self, 0, NULL);
@@ -69,7 +68,7 @@ static bool s_decode_marked (const dtkv_store_t *self, const raft_past_query_t *
 {
     return dtkv_request_decode (request, query->operation, query->body, query->bytes,
                                 &self->limits) == 0 &&
-           s_find_marks (query->operation, request);
+           dtkv_store_find_marks (query->operation, request);
 }
 
 // Whether a longer history could change the outcome of the last read.
@@ -77,8 +76,8 @@ static bool s_lacks_history (const dtkv_store_t *self, int code)
 {
     const int reason = code == DTKV_COMPACTED ? protocol_why_reason (self->why, code) : 0;
     // A store itself gives the second reason only after an erasure.
-    return code == DTKV_COMPACTED && reason != PROTOCOL_REASON_BEFORE_MOVE &&
-           reason != PROTOCOL_REASON_BEFORE_PAST;
+    return code == DTKV_COMPACTED && !self->is_past_known &&
+           reason != PROTOCOL_REASON_BEFORE_MOVE && reason != PROTOCOL_REASON_BEFORE_PAST;
 }
 
 bool dtkv_store_wants_replay (const dtkv_store_t *self, const raft_past_query_t *query, int code,
@@ -102,6 +101,11 @@ bool dtkv_store_wants_replay (const dtkv_store_t *self, const raft_past_query_t 
 
 // --- the replay ----------------------------------------------------------------------------------
 
+uint64_t dtkv_store_expire_past (dtkv_store_t *self, uint64_t now_ms)
+{
+    return dtkv_teams_exist (self->tree.teams) ? dtkv_teams_expire (self->tree.teams, now_ms) : 0;
+}
+
 void dtkv_store_tell_start (dtkv_store_t *self, uint64_t wall_ms)
 {
     self->dates.opening_index = self->history_start;
@@ -111,7 +115,11 @@ void dtkv_store_tell_start (dtkv_store_t *self, uint64_t wall_ms)
 
 void dtkv_store_note_writer (dtkv_store_t *self, const dt_entry_t *entry)
 {
-    if (self->history.next == self->history_dated && !dtkv_store_will_review (self)) {
+    dtkv_teams_t *teams = self->tree.teams;
+    const bool has_events = self->history.focus ? self->history.next != self->history_dated ||
+                                                      dtkv_store_will_review (self)
+                                                : teams->events.bytes > 0;
+    if (!has_events) {
         return;
     }
     dtkv_focus_write_t write = {entry->index, entry->wall_ms, .writer = entry->principal};
@@ -120,7 +128,11 @@ void dtkv_store_note_writer (dtkv_store_t *self, const dt_entry_t *entry)
             self->who ? (msgpack_slice_t){self->who->name, self->who->name_bytes} : write.name;
         write.message = dtkv_patch_message (entry->operation, entry->payload, entry->payload_bytes);
     }
-    dtkv_focus_note (self->history.focus, &write);
+    if (self->history.focus) {
+        dtkv_focus_note (self->history.focus, &write);
+    } else {
+        dtkv_teams_note_write (teams, write);
+    }
 }
 
 // The history has overflowed, and has lost what a read asks for.

@@ -8,6 +8,9 @@
 #include "dtkv/core/tree/dtkv_focus.h"
 #include "raft/machine/raft_past.h"
 
+// Fill in a request's `marked`. Returns whether it has any mark.
+bool dtkv_store_find_marks (uint16_t operation, dtkv_request_t *request);
+
 // Replace the marked indexes of a read by plain ones. Returns 0, or the code of a refusal.
 int dtkv_store_remove_marks (const dtkv_store_t *self, uint16_t operation, dtkv_request_t *request);
 
@@ -15,10 +18,14 @@ int dtkv_store_remove_marks (const dtkv_store_t *self, uint16_t operation, dtkv_
 bool dtkv_store_wants_replay (const dtkv_store_t *self, const raft_past_query_t *query, int code,
                               dtkv_focus_t *wanted, raft_past_start_t *start);
 
+// Drop from the teams' histories what is too old at this wall time, so that the next snapshot lacks it. Returns
+// the time at which all the rest will be too old; 0 if nothing is left. Only between entries.
+uint64_t dtkv_store_expire_past (dtkv_store_t *self, uint64_t now_ms);
+
 // The state that a store with a focus has now was current at this time.
 void dtkv_store_tell_start (dtkv_store_t *self, uint64_t wall_ms);
 
-// Note the writer of the entry that a store with a focus is applying, if it has left an event.
+// Note the writer of the entry that a store with a focus or with teams is applying, if it has left an event.
 void dtkv_store_note_writer (dtkv_store_t *self, const dt_entry_t *entry);
 
 // As raft_past_ops_t.ask, by the access rules of `live`. It may narrow what is `wanted`.

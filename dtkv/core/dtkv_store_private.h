@@ -12,6 +12,7 @@
 #include "dtkv/core/tree/dtkv_history_dates.h"
 #include "raft/session/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_setbacks.h"
+#include "dtkv/core/tree/dtkv_teams.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 struct dtkv_store {
@@ -25,6 +26,7 @@ struct dtkv_store {
     dtkv_history_t history;
     dtkv_types_t types;
     dtkv_access_t access;        // derived from the tree
+    uint64_t rules_index;        // No later entry has changed it.
     const dtkv_access_t *newer;  // borrowed: judges reads instead; NULL: that does
     const dtkv_principal_t *who; // asked for the entry being applied; NULL: it is not judged
     struct dtkv_pasts *pasts;    // owned: what reads of the past found in the history
@@ -56,6 +58,7 @@ struct dtkv_store {
     raft_obstacle_t obstacle;
     bool has_new_figures; // The coordinator has renewed them for the write that is being applied.
     bool reads_stale;
+    bool is_past_known; // The last read was refused for a reason that a replay would not change.
 };
 
 // What keeps the types of keys right; NULL if the group's level is too low for that.

@@ -1,5 +1,6 @@
 #include "dtkv/core/dtkv_store_read.h"
 
+#include "base/dt_calendar.h"
 #include "dtkv/core/dtkv_long_read.h"
 #include "dtkv/core/dtkv_store_past.h"
 #include "dtkv/core/dtkv_store_sessions.h"
@@ -12,7 +13,9 @@
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "raft/session/dtkv_internal.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_index.h"
+#include "transport/protocol/protocol_past.h"
 
 enum { LONG_PAGE_BYTES = 64 * 1024 };
 
@@ -127,8 +130,8 @@ static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
 }
 
 // Prepare a read of the past. Returns true if that has already answered it, with *code.
-static bool s_answers_past (const dtkv_store_t *self, uint16_t *operation, dtkv_request_t *request,
-                            dt_buffer_t *reply, int *code)
+static bool s_answers_past (const dtkv_store_t *self, const dtkv_view_t *view, uint16_t *operation,
+                            dtkv_request_t *request, dt_buffer_t *reply, int *code)
 {
     *code = dtkv_store_remove_marks (self, *operation, request);
     if (*code != 0) {
@@ -139,7 +142,7 @@ static bool s_answers_past (const dtkv_store_t *self, uint16_t *operation, dtkv_
             : self->tree.migration->is_used          ? s_judge_index (self, *operation, request)
                                                      : 0;
     if (*code == 0 && *operation == PROTOCOL_GET_AT &&
-        dtkv_versions_get_at (&self->tree, request, reply)) {
+        dtkv_versions_get_at (view, request, reply)) {
         return true;
     }
     if (s_was_mounted (self, *operation, request) ||
@@ -174,6 +177,80 @@ static void s_explain_compacted (const dtkv_store_t *self, uint16_t operation,
                             "the index belongs to another group than this path, or is older than "
                             "the retained history");
     }
+}
+
+typedef struct {
+    uint16_t operation;
+    dtkv_request_t *request; // Its indexes are replaced.
+    uint64_t now_ms;
+    const dtkv_permit_t *permit;
+} s_read_t;
+
+static int s_read (const dtkv_store_t *self, s_read_t read, dt_buffer_t *reply)
+{
+    const dtkv_view_t view = dtkv_store_view (self, read.now_ms, read.permit);
+    int code;
+    if (s_answers_past (self, &view, &read.operation, read.request, reply, &code)) {
+        return code;
+    }
+    code = dtkv_run_read (&view, read.operation, read.request, reply);
+    if (code == DTKV_COMPACTED) {
+        s_explain_compacted (self, read.operation, read.request);
+    }
+    return code;
+}
+
+// Read from a copy of the store's head that has a team's history in the place of the group's.
+static int s_read_team (dtkv_store_t *self, dtkv_team_t *team, s_read_t read, dt_buffer_t *reply)
+{
+    dtkv_teams_t *teams = self->tree.teams;
+    dtkv_team_history_t *history = dtkv_team_history (team, &teams->space);
+    history->read_ms = self->read_wall_ms;
+    dtkv_store_t other = *self;
+    other.history = history->events;
+    other.tree.history = &other.history;
+    other.dates = history->dates;
+    other.pasts = &history->pasts;
+    other.switches = teams->switches;
+    other.setbacks = teams->setbacks;
+    return s_read (&other, read, reply);
+}
+
+static int s_refuse_before_team (const dtkv_store_t *self, const dtkv_team_t *team)
+{
+    char time[DT_CALENDAR_BYTES];
+    dt_calendar_write (team ? team->start.wall_ms : 0, time);
+    dt_buffer_clear (self->why);
+    return team ? dtkv_refuse (
+                      self->why, PROTOCOL_REASON_BEFORE_PAST,
+                      "the team's own past does not reach that far; the earliest time is %.*s",
+                      DT_CALENDAR_BYTES, time)
+                : dtkv_refuse (self->why, PROTOCOL_REASON_BEFORE_PAST,
+                               "no team has a past of its own at this path");
+}
+
+// Let a team's own history answer a marked read. False if the group's history or a replay may know more.
+static bool s_asks_team (dtkv_store_t *self, s_read_t read, dt_buffer_t *reply, int *code)
+{
+    dtkv_request_t request = *read.request;
+    const msgpack_slice_t path = {request.path.data, request.path.bytes};
+    dtkv_team_t *team = dtkv_teams_find (self->tree.teams, path, self->read_wall_ms);
+    const size_t start = reply->bytes;
+    read.request = &request;
+    *code = team ? s_read_team (self, team, read, reply) : dtkv_answer_nil (reply, DTKV_COMPACTED);
+    const int reason = *code == DTKV_COMPACTED ? protocol_why_reason (self->why, *code) : 0;
+    // Unlike a time, an index of another group can be placed by the writes at other paths.
+    const bool is_lost = *code == DTKV_COMPACTED &&
+                         (reason == 0 || (reason == PROTOCOL_REASON_FOREIGN_INDEX &&
+                                          !protocol_past_time_ms (request.scan.marked[0])));
+    if (is_lost && read.operation == PROTOCOL_DIFF && (request.flags & PROTOCOL_FLAG_COUNT_ONLY)) {
+        *code = s_refuse_before_team (self, team);
+    } else if (is_lost) {
+        reply->bytes = start;
+        dt_buffer_clear (self->why);
+        return false;
+    }
+    return self->is_past_known = true;
 }
 
 // Whether the node puts a list together from several groups. A count of directories has no items at which
@@ -242,16 +319,15 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         code = s_read_transaction (self, access->in_force ? permit.who : NULL, &request, reply);
         return dtkv_store_expect_page (self, reply, code);
     }
-    if (operation != PROTOCOL_GET && s_answers_past (self, &operation, &request, reply, &code)) {
-        return code;
-    }
-    const dtkv_view_t view = dtkv_store_view (self, now_ms, access->in_force ? &permit : NULL);
-    code = dtkv_run_read (&view, operation, &request, reply);
+    const dtkv_permit_t *judged = access->in_force ? &permit : NULL;
     if (operation == PROTOCOL_GET) {
-        return code;
+        const dtkv_view_t view = dtkv_store_view (self, now_ms, judged);
+        return dtkv_run_read (&view, operation, &request, reply);
     }
-    if (code == DTKV_COMPACTED) {
-        s_explain_compacted (self, operation, &request);
+    const s_read_t read = {operation, &request, now_ms, judged};
+    noting->is_past_known = false;
+    if (!dtkv_store_find_marks (operation, &request) || !s_asks_team (noting, read, reply, &code)) {
+        code = s_read (self, read, reply);
     }
     if (operation == PROTOCOL_LIST && code == DTKV_MOUNT_POINT && s_can_cross (self, &request)) {
         noting->obstacle = RAFT_OBSTACLE_SPANS;

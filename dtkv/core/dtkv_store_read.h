@@ -110,6 +110,7 @@ static inline dtkv_view_t dtkv_store_view (const dtkv_store_t *self, uint64_t no
         .permit = permit,
         .own_access = &self->access,
         .why = self->why,
+        .rules_index = self->rules_index,
     };
 }
 

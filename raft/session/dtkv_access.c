@@ -308,12 +308,15 @@ uint64_t dtkv_access_growth (const dtkv_access_t *self, const dtkv_path_t *path,
     return value_bytes > rule->written.text.bytes ? value_bytes - rule->written.text.bytes : 0;
 }
 
-// Whether a text has all lines of another one at its beginning.
+// Whether a text has all lines of another one at its beginning. Their times do not count.
 static bool s_continues (msgpack_slice_t text, msgpack_slice_t start)
 {
+    text = dtkv_access_text_head (text);
+    start = dtkv_access_text_head (start);
+    start.bytes -= start.bytes > 0 && start.data[start.bytes - 1] == '\n';
     return start.bytes == 0 ||
-           (text.bytes > start.bytes && memcmp (text.data, start.data, start.bytes) == 0 &&
-            (start.data[start.bytes - 1] == '\n' || text.data[start.bytes] == '\n'));
+           (text.bytes >= start.bytes && memcmp (text.data, start.data, start.bytes) == 0 &&
+            (text.bytes == start.bytes || text.data[start.bytes] == '\n'));
 }
 
 static bool s_takes_nothing (void *context, dtkv_access_rule_t *before, dtkv_access_rule_t *after)

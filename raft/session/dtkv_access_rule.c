@@ -9,6 +9,7 @@
 #include "raft/session/dtkv_access_text.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_path.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum {
     FEW_GRANTS = 8,   // To look at each of so many is faster than to search.
@@ -61,6 +62,66 @@ static void *s_keep (dtkv_access_rule_t *self, dt_buffer_t *items, size_t size, 
     return kept;
 }
 
+dtkv_grant_t *dtkv_access_rule_grant (const dtkv_principal_t *who, const uint8_t *path,
+                                      size_t bytes)
+{
+    const dtkv_grant_t wanted = {.path = path, .path_bytes = (uint32_t) bytes};
+    return who->grants_count > 0
+               ? bsearch (&wanted, who->grants, who->grants_count, sizeof wanted, s_compare_grants)
+               : NULL;
+}
+
+dtkv_role_name_t *dtkv_access_rule_role (const dtkv_access_rule_t *self, msgpack_slice_t name)
+{
+    const uint64_t hash = dtkv_rule_hash (DTKV_RULE_ROLE, name);
+    for (uint32_t i = 0; i < self->named_count; i++) {
+        dtkv_role_name_t *role = &self->who.roles[i];
+        if (role->hash == hash &&
+            dtkv_bytes_compare (role->name.data, role->name.bytes, name.data, name.bytes) == 0) {
+            return role;
+        }
+    }
+    return NULL;
+}
+
+// The time for `list` is not that of a `read` which has been added since.
+static void s_take_since (dtkv_access_rule_t *self, const dtkv_access_line_t *line)
+{
+    dtkv_principal_t *who = &self->who;
+    if (line->kind == DTKV_ACCESS_GRANT) {
+        dtkv_grant_t *grant = dtkv_access_rule_grant (who, line->text.data, line->text.bytes);
+        const uint32_t reading = PROTOCOL_RIGHT_LIST | PROTOCOL_RIGHT_READ;
+        if (grant && !(grant->rights & ~line->rights & reading)) {
+            grant->since_ms = line->since_ms;
+        }
+    } else if (line->kind == DTKV_ACCESS_ROLE) {
+        dtkv_role_name_t *role = dtkv_access_rule_role (self, line->text);
+        if (role) {
+            role->since_ms = line->since_ms;
+        }
+    } else {
+        for (uint32_t i = 0; i < who->grants_count; i++) {
+            who->grants[i].since_ms = line->since_ms;
+        }
+        for (uint32_t i = 0; i < self->named_count; i++) {
+            who->roles[i].since_ms = line->since_ms;
+        }
+    }
+}
+
+// Nothing after the first time grants anything, because nodes of 0.7.0 stop reading there.
+static void s_read_times (dtkv_access_rule_t *self, const dtkv_rule_reading_t *reading)
+{
+    const msgpack_slice_t all = self->written.text;
+    const size_t head_bytes = dtkv_access_text_head (all).bytes;
+    dtkv_access_text_t text = {{all.data + head_bytes, all.bytes - head_bytes}, .has_since = true};
+    for (dtkv_access_line_t line;
+         dtkv_access_text_next (&text, reading->limits, &line) && line.is_since;) {
+        raft_pacer_charge (reading->pacer, DTKV_COST_NODE_NS + self->named_count);
+        s_take_since (self, &line);
+    }
+}
+
 static void s_read_lines (dtkv_access_rule_t *self, const dtkv_rule_reading_t *reading)
 {
     dt_buffer_t grants = {0};
@@ -75,10 +136,11 @@ static void s_read_lines (dtkv_access_rule_t *self, const dtkv_rule_reading_t *r
     while (dtkv_access_text_next (&text, reading->limits, &line)) {
         raft_pacer_charge (reading->pacer, DTKV_COST_NODE_NS + line.text.bytes);
         if (line.kind == DTKV_ACCESS_GRANT) {
-            const dtkv_grant_t grant = {line.text.data, (uint32_t) line.text.bytes, line.rights};
+            const dtkv_grant_t grant = {line.text.data, (uint32_t) line.text.bytes, line.rights, 0};
             dt_buffer_append (&grants, &grant, sizeof grant);
         } else if (line.kind == DTKV_ACCESS_ROLE) {
-            const dtkv_role_name_t role = {dtkv_rule_hash (DTKV_RULE_ROLE, line.text), line.text};
+            const dtkv_role_name_t role = {dtkv_rule_hash (DTKV_RULE_ROLE, line.text), line.text,
+                                           0};
             dt_buffer_append (&roles, &role, sizeof role);
         } else if (line.kind == DTKV_ACCESS_KEY) {
             dt_buffer_append (&keys, line.key, sizeof line.key);
@@ -90,6 +152,7 @@ static void s_read_lines (dtkv_access_rule_t *self, const dtkv_rule_reading_t *r
     self->who.roles = s_keep (self, &roles, sizeof *self->who.roles, &self->named_count);
     self->keys = s_keep (self, &keys, sizeof *self->keys, &self->keys_count);
     s_merge_grants (&self->who);
+    s_read_times (self, reading);
 }
 
 // The group that makes a rule puts its narrow verbs last, so all copies have them there.
@@ -167,9 +230,7 @@ uint32_t dtkv_access_rule_given (const dtkv_principal_t *who, const uint8_t *pat
     }
     for (size_t top = 0; top <= bytes; top++) {
         if (top == 0 || top == bytes || path[top] == '.') {
-            const dtkv_grant_t *grant =
-                bsearch (&(dtkv_grant_t){.path = path, .path_bytes = (uint32_t) top}, who->grants,
-                         who->grants_count, sizeof *grant, s_compare_grants);
+            const dtkv_grant_t *grant = dtkv_access_rule_grant (who, path, top);
             given |= grant ? grant->rights : 0;
         }
     }

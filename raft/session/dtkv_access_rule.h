@@ -37,12 +37,14 @@ typedef struct {
 typedef struct {
     const uint8_t *path; // The subtree.
     uint32_t path_bytes;
-    uint32_t rights; // protocol_right_t
+    uint32_t rights;   // protocol_right_t
+    uint64_t since_ms; // See dtkv_access_since.h.
 } dtkv_grant_t;
 
 typedef struct {
     uint64_t hash; // dtkv_rule_hash
     msgpack_slice_t name;
+    uint64_t since_ms; // When the principal got the role.
 } dtkv_role_name_t;
 
 // A principal. A role uses only the name and the grants.
@@ -90,6 +92,11 @@ dtkv_access_rule_t *dtkv_access_rule_new (const dtkv_rule_t *written,
 // Take one more reference, or give one up. Releasing accepts NULL.
 dtkv_access_rule_t *dtkv_access_rule_hold (dtkv_access_rule_t *self);
 void dtkv_access_rule_release (dtkv_access_rule_t **self_p);
+
+// The own grant at exactly this path, and a role that the rule names; or NULL.
+dtkv_grant_t *dtkv_access_rule_grant (const dtkv_principal_t *who, const uint8_t *path,
+                                      size_t bytes);
+dtkv_role_name_t *dtkv_access_rule_role (const dtkv_access_rule_t *self, msgpack_slice_t name);
 
 // The rights that the own grants of a principal or role give on a path.
 uint32_t dtkv_access_rule_given (const dtkv_principal_t *who, const uint8_t *path, size_t bytes);

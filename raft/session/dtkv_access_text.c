@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/dt_calendar.h"
 #include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/curve_key.h"
@@ -141,6 +142,36 @@ static const char *s_read_number (msgpack_slice_t rest, dtkv_access_line_t *line
     return NULL;
 }
 
+static const char *s_read_since (msgpack_slice_t rest, const dtkv_limits_t *limits,
+                                 dtkv_access_line_t *line)
+{
+    const msgpack_slice_t time = s_cut (&rest, ' ');
+    line->is_since = true;
+    line->kind = DTKV_ACCESS_ALL;
+    if (!s_is (time, "0") && (time.bytes != DT_CALENDAR_BYTES ||
+                              !dt_calendar_read ((const char *) time.data, &line->since_ms))) {
+        return "since must be followed by 0, which gives the whole past; the node writes the times";
+    }
+    if (rest.bytes == 0) {
+        return NULL;
+    }
+    const msgpack_slice_t word = s_cut (&rest, ' ');
+    return s_is (word, "role") ? s_read_role (rest, line) : s_read_grant (word, rest, limits, line);
+}
+
+msgpack_slice_t dtkv_access_text_head (msgpack_slice_t value)
+{
+    static const char mark[] = "\nsince ";
+    if (value.bytes < strlen (mark + 1)) {
+        return value;
+    }
+    if (memcmp (value.data, mark + 1, strlen (mark + 1)) == 0) {
+        return (msgpack_slice_t){value.data, 0};
+    }
+    const uint8_t *found = memmem (value.data, value.bytes, mark, strlen (mark));
+    return (msgpack_slice_t){value.data, found ? (size_t) (found + 1 - value.data) : value.bytes};
+}
+
 bool dtkv_access_text_next (dtkv_access_text_t *self, const dtkv_limits_t *limits,
                             dtkv_access_line_t *line)
 {
@@ -160,6 +191,8 @@ bool dtkv_access_text_next (dtkv_access_text_t *self, const dtkv_limits_t *limit
         self->why = s_read_number (rest, line);
     } else if (!self->of_role && s_is (word, "role")) {
         self->why = s_read_role (rest, line);
+    } else if (self->has_since && s_is (word, "since")) {
+        self->why = s_read_since (rest, limits, line);
     } else {
         self->why = s_read_grant (word, rest, limits, line);
     }
@@ -177,9 +210,10 @@ void dtkv_access_text_order (msgpack_slice_t value, dt_buffer_t *out)
         dt_buffer_append (out, value.data, value.bytes);
         return;
     }
-    const size_t end = out->bytes + value.bytes;
+    const msgpack_slice_t head = dtkv_access_text_head (value);
+    const size_t end = out->bytes + head.bytes;
     for (int narrow = 0; narrow < 2; narrow++) {
-        for (msgpack_slice_t left = value; left.bytes > 0;) {
+        for (msgpack_slice_t left = head; left.bytes > 0;) {
             const msgpack_slice_t line = s_cut (&left, '\n');
             msgpack_slice_t rest = line;
             if (((s_rights (s_cut (&rest, ' ')) & PROTOCOL_RIGHTS_NARROW) != 0) == narrow) {
@@ -188,6 +222,7 @@ void dtkv_access_text_order (msgpack_slice_t value, dt_buffer_t *out)
             }
         }
     }
+    dt_buffer_append (out, value.data + head.bytes, value.bytes - head.bytes);
 }
 
 const char *dtkv_access_verb (uint32_t right)

@@ -13,6 +13,8 @@
 // operate, which is about nodes and groups and has no path. Each has what stands before it in
 // `list, read, watch`. The narrow verbs publish and create (docs/design/access.md) allow parts of write and admin.
 //
+// The last lines say when each permission began (dtkv_access_since.h).
+//
 // Empty lines say nothing. Whoever puts another line there is told which one it is.
 
 #ifndef DTKV_ACCESS_TEXT_H
@@ -30,6 +32,7 @@ typedef enum {
     DTKV_ACCESS_ROLE,
     DTKV_ACCESS_KEY,
     DTKV_ACCESS_NUMBER, // of a principal, in a copy of another group's rules (dtkv_rules.h)
+    DTKV_ACCESS_ALL,
 } dtkv_access_kind_t;
 
 typedef struct {
@@ -38,6 +41,8 @@ typedef struct {
     msgpack_slice_t text; // path or name; points into what is read
     uint64_t number;      // of the principal, or the key's: curve_key_number
     uint8_t key[32];      // the whole key
+    bool is_since; // It only gives the time of a grant or role, or with DTKV_ACCESS_ALL of all.
+    uint64_t since_ms;
 } dtkv_access_line_t;
 
 // A value being read.
@@ -45,6 +50,7 @@ typedef struct {
     msgpack_slice_t left; // at first the whole value
     bool of_role;         // it takes grants only
     bool of_copy;         // it may say the principal's number
+    bool has_since;       // It may have lines that begin with `since`.
     uint32_t line;        // number of the last one read, from 1
     const char *why;      // what is wrong with it; NULL: nothing
 } dtkv_access_text_t;
@@ -54,8 +60,11 @@ typedef struct {
 bool dtkv_access_text_next (dtkv_access_text_t *self, const dtkv_limits_t *limits,
                             dtkv_access_line_t *line);
 
-// Append a value with the lines of narrow verbs moved to its end, because versions up to 0.3.0 ignore
-// all that follows such a line. Its size stays the same.
+// The part of a value before its first line that begins with `since`.
+msgpack_slice_t dtkv_access_text_head (msgpack_slice_t value);
+
+// Append a value with the lines of narrow verbs moved to the end of that part, because versions up to
+// 0.3.0 ignore all that follows such a line. Its size stays the same.
 void dtkv_access_text_order (msgpack_slice_t value, dt_buffer_t *out);
 
 // The verb for a right, as people write it.

@@ -44,6 +44,7 @@ enum {
     DTKV_SNAPSHOT_MANY_RATES = 9, // The same, with more rates of keys than 0.4.0 can hold.
     DTKV_SNAPSHOT_LEVEL_13 =
         10, // With its own sessions-max or erasures, or just restored. The header is longer.
+    DTKV_SNAPSHOT_LEVEL_14 = 11, // With the histories of teams.
     DTKV_SNAPSHOT_UNKNOWN, // Add new ones before this.
     DTKV_SNAPSHOT_NEWEST = DTKV_SNAPSHOT_UNKNOWN - 1,
 };

@@ -33,7 +33,6 @@ typedef struct {
     uint64_t index;          // The state's index after the entry,
     uint64_t log_index;      // and the entry's position in the log.
     uint32_t group_id;
-    bool has_level_13;
     const dtkv_outcome_t *outcome;
     msgpack_slice_t reply;
     const dtkv_access_t *access; // The rules as they were before the entry.

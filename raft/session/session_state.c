@@ -256,7 +256,6 @@ dtkv_outcome_t session_state_apply (session_state_t *self, const dt_entry_t *sen
                                        .index = self->index,
                                        .log_index = sent->index,
                                        .group_id = self->options.group_id,
-                                       .has_level_13 = self->agreed.has_level_13,
                                        .outcome = &outcome,
                                        .reply = {body->data + start, body->bytes - start},
                                        .access = &self->access,

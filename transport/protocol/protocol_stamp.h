@@ -68,6 +68,7 @@ typedef enum {
     PROTOCOL_PARTS_NONE,
     PROTOCOL_PARTS_PAGE,   // Answer for this group alone, and name the mount points below the path.
     PROTOCOL_PARTS_MOMENT, // versions_log: tell only what this group knows about the index.
+    PROTOCOL_PARTS_RENAMES, // versions_log: list only the renames, in all of this group's subtrees.
 } protocol_parts_t;
 
 // How a group knows when an index was current. A higher number overrides a lower one.

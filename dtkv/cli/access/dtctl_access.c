@@ -67,6 +67,7 @@ static void s_show_line (dtctl_t *self, dt_bytes_t line)
 
 static void s_show_titled (dtctl_t *self, const char *title, dt_bytes_t name, dt_bytes_t text)
 {
+    text = dtctl_args_has (&self->args, "with-past") ? text : access_without_times (text);
     char shown[PATH_BYTES];
     (void) snprintf (shown, sizeof shown, "%s%.*s", title, (int) name.bytes,
                      (const char *) name.data);
@@ -113,6 +114,10 @@ static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_t how, 
         changes = how == S_REVOKE ? access_rule_remove (&rule, line)
                   : line          ? access_rule_add (&rule, line)
                                   : !rule.exists;
+        if (how != S_REVOKE && line && dtctl_args_has (&self->args, "with-past")) {
+            dt_buffer_printf (&rule.text, "\nsince 0 %s", line);
+            changes = true;
+        }
         if (!changes && how == S_REVOKE) {
             dtctl_complain ("note: nothing was revoked: %s%s has no rule '%s'",
                             is_role ? "role " : "", name, line);
@@ -126,6 +131,7 @@ static int s_read (dtctl_t *self, dt_bytes_t name, bool is_role, access_visit_fn
                    bool *exists)
 {
     access_rule_t rule = access_rule (DTCTL_CALLER (self), s_directory (is_role), name);
+    rule.has_times = true;
     *exists = access_rule_read (&rule) && rule.exists;
     if (*exists && show) {
         show (self, name, dt_bytes (rule.text.data, rule.text.bytes));
@@ -609,6 +615,12 @@ static int dtctl_access (dtctl_t *self)
     static const char *const verbs[] = {"add", "grant", "revoke", "show", "rm", "check"};
     const char *verb = self->args.arguments[0];
     const char *name = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
+    if (dtctl_args_has (&self->args, "with-past") && strcmp (verb, "show") != 0 &&
+        (strcmp (verb, "grant") != 0 ||
+         (self->args.arguments_count > 2 && strcmp (self->args.arguments[2], "key") == 0))) {
+        return dtctl_usage (self, "--with-past is only for access show, and for a grant of a "
+                                  "permission or a role");
+    }
     if (strcmp (verb, "init") == 0) {
         return s_init (self, name);
     }
@@ -625,6 +637,7 @@ static int dtctl_access (dtctl_t *self)
 // clang-format off
 static const dtctl_flag_t s_access_flags[] = {
     {"role", 0, NULL, "treat NAME as a role, not a principal", false},
+    {"with-past", 0, NULL, "grant: also allow reading values that were replaced before the grant; show: say since when each permission reads", false},
     {"keep-others", 0, NULL, "revoke, rm: succeed even if other rules still give some of the access",
      false},
     {"open", 0, NULL, "init: give `all` on the whole tree to clients without a registered key",
@@ -655,7 +668,9 @@ const dtctl_command_t dtctl_command_access = {
     "add NAME [KEY|FILE]      create a principal with this public key. If the principal already\n"
     "                         exists, add the key to it\n"
     "grant NAME VERB PATH     grant a permission. To give a principal a role, use `grant NAME role ROLE`.\n"
-    "                         To give a role a permission, use `grant --role ROLE VERB PATH`\n"
+    "                         To give a role a permission, use `grant --role ROLE VERB PATH`.\n"
+    "                         It shows no value that was replaced before the grant, unless you add\n"
+    "                         --with-past or the permission is admin\n"
     "revoke NAME VERB PATH    revoke a permission. To revoke a role or a client key, use\n"
     "                         `revoke NAME role ROLE` or `revoke NAME key KEY`. If other rules\n"
     "                         still give the access, it names them and exits with code 4\n"

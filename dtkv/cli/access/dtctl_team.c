@@ -119,6 +119,7 @@ static int s_add (dtctl_t *self, access_team_t team)
         dtctl_note_slashes (team.directory);
     }
     team.key_line = key ? key_line : NULL;
+    team.has_past = dtctl_args_has (&self->args, "with-past");
     team.is_dry_run = dtctl_args_has (&self->args, "dry-run");
     team.group = dtctl_group_id (self);
     return access_team_add (&team, DTCTL_CALLER (self));
@@ -165,6 +166,7 @@ static const dtctl_flag_t s_team_flags[] = {
     {"bytes", 0, "SIZE", "maximum total size of names and values (default: 256MiB)", false},
     {"disk", 0, "SIZE", "maximum size of the messages of all topics (default: 1GiB)", false},
     {"limit", 0, "LIMIT=VALUE", "a limit of dtctl limit; repeat it for more (default: work-ms=20)", true},
+    {"with-past", 0, NULL, "let the team read the values that its directory had before the team got it", false},
     {"dry-run", 'n', NULL, "check everything and show the result, but change nothing", false},
     DTCTL_FLAG_PARENTS_ALWAYS ("add: "),
     {0},
@@ -178,7 +180,8 @@ const dtctl_command_t dtctl_command_team = {
     "        can use keys, locks, topics, queues and versions there. It cannot set quotas or mount\n"
     "        groups. The directory must not be or contain that of another team. The team also\n"
     "        gets `all` on once.NAME, with a quota of its own, for the markers of numbered requests\n"
-    "show    print the directory, quota, limits and permissions of all teams, or of NAME\n"
+    "show    print the directory, quota, limits and permissions of all teams, or of NAME, and\n"
+    "        how far back each team's own past reaches\n"
     "\n"
     "Run add again to complete the setup or to change it. What you leave out stays as it is: the\n"
     "defaults are only for a new team. To suspend a team, revoke both `all` and `create`. It stays\n"

@@ -12,30 +12,53 @@
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_walk.h"
-#include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_versions.h"
+#include "dtkv/service/access/access_grants.h"
 #include "dtkv/service/cluster/admin_cluster.h"
-#include "dtkv/service/cluster/admin_subtree.h"
+#include "dtkv/service/tree/document_log.h"
+#include "dtkv/service/tree/document_names.h"
 #include "dtkv/service/tree/document_types.h"
+#include "transport/protocol/protocol_operation.h"
 
 typedef struct {
     dtctl_t *ctl;
     dt_bytes_t path;
-    uint32_t group;     // The path's; 0 if it is not known.
-    uint64_t index;     // Of the erasure in that group.
-    uint64_t erased;    // Kept versions.
-    bool has_versions;  // Or had them, until an earlier erasure.
-    bool only_hides;    // The caller may not operate the cluster.
-    bool lacks_names;   // The nodes could not tell the next.
-    json_t *former;     // Owned: the path's former names, if the erasure only hides.
-    bool has_old_group; // One is below feature level 13, so its files stay.
+    uint32_t group;    // The path's; 0 if it is not known.
+    uint64_t index;    // Of the erasure in that group.
+    uint64_t erased;   // Kept versions.
+    bool has_versions; // Or had them, until an earlier erasure.
+    bool only_looks;   // Nothing is erased yet.
+    bool only_hides;   // The values stay in the nodes' files, and other paths keep their past.
 } s_erasure_t;
 
 // --- kept versions -------------------------------------------------------------------------------
 
+static bool s_stop (void *user, const dt_version_t *version)
+{
+    (void) version;
+    *(bool *) user = true;
+    return false;
+}
+
+static bool s_has_versions (const s_erasure_t *self, dt_bytes_t top)
+{
+    dtctl_caller_t caller = dtctl_caller (self->ctl);
+    bool has = false;
+    document_log_t log = {&caller.base, top, s_stop, &has, .is_silent = true, .has_more = true};
+    while (log.has_more) {
+        (void) document_log_page (&log);
+    }
+    dt_result_free (&log.result);
+    return has;
+}
+
 // `top` is the path, or a subtree below it that keeps versions of its own.
 static int s_erase_versions (s_erasure_t *self, dt_bytes_t top)
 {
+    if (self->only_looks) {
+        self->has_versions = self->has_versions || s_has_versions (self, top);
+        return 0;
+    }
     dt_versions_cursor_t cursor = {0};
     dt_result_t *result = NULL;
     int rc = 0;
@@ -54,7 +77,6 @@ static int s_erase_versions (s_erasure_t *self, dt_bytes_t top)
         } else if (!dt_result_versions_forget (result, &erased, &cursor)) {
             rc = dtctl_fail_written ("forget");
         }
-        self->has_versions = true;
         self->erased += erased;
     } while (rc == 0 && cursor.index != 0);
     dt_result_free (&result);
@@ -112,43 +134,13 @@ static int s_send (dt_client_t *client, dt_bytes_t path, const dt_call_options_t
     WAIT_FOR (client, result_p, client_send, DT_OPERATION_FORGET, body, 2, options);
 }
 
-// Below feature level 13, a group can only discard its whole history. Returns a code.
-static int s_forget_all (s_erasure_t *self, const dt_call_options_t *options,
-                         dt_result_t **result_p)
-{
-    const dt_call_options_t asking = {.group = options->group, .timeout_ms = self->ctl->timeout_ms};
-    protocol_subtree_status_t status = {0};
-    dt_result_free (result_p);
-    int code = admin_subtree_status (self->ctl->client, asking, &status, result_p);
-    if (code == DT_SUCCESS) {
-        const uint64_t index = (*result_p)->index;
-        self->has_old_group = true;
-        dt_result_free (result_p);
-        code = dt_client_forget (self->ctl->client, index, options, result_p);
-    }
-    return code == DT_COMPACTED ? DT_SUCCESS : code;
-}
-
 static int s_erase_in_group (s_erasure_t *self, uint32_t group)
 {
     dt_call_options_t options = dtctl_write_options (self->ctl, 0);
     options.group = group;
     dt_result_t *result = NULL;
-    int code =
-        self->only_hides ? DT_DENIED : s_send (self->ctl->client, dt_text (""), &options, &result);
-    if (code == DT_DENIED && self->path.bytes > 0) {
-        if (!self->only_hides) {
-            dtctl_caller_t caller = dtctl_caller (self->ctl);
-            self->lacks_names =
-                !document_past_former_names (&caller.base, self->path, &self->former);
-        }
-        self->only_hides = true;
-        dt_result_free (&result);
-        code = s_send (self->ctl->client, self->path, &options, &result);
-    }
-    if (code == DT_COMPACTED || code == DT_CLIENT_REQ_ERROR) { // The second is that of 0.6.0.
-        code = s_forget_all (self, &options, &result);
-    }
+    const int code =
+        s_send (self->ctl->client, self->only_hides ? self->path : dt_text (""), &options, &result);
     if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION) {
         char action[sizeof "forget in group 4294967295"];
         (void) snprintf (action, sizeof action, "forget in group %" PRIu32, group);
@@ -181,22 +173,18 @@ static int s_erase_in_groups (s_erasure_t *self)
     return rc;
 }
 
-// The values would still be there to read under the names that they had.
-static int s_erase_former_names (s_erasure_t *self)
+// The values would still be there to read under the other names that they have had.
+static int s_erase_other_names (s_erasure_t *self, json_t *names)
 {
     int rc = 0;
-    for (void *at = json_object_iter (self->former); at && rc == 0;
-         at = json_object_iter_next (self->former, at)) {
-        s_erasure_t former = {self->ctl, document_map_name (at), .only_hides = true};
+    for (void *at = json_object_iter (names); at && rc == 0;
+         at = json_object_iter_next (names, at)) {
+        s_erasure_t other = {self->ctl, document_map_name (at), .only_hides = true};
         dtctl_caller_t caller = dtctl_caller (self->ctl);
-        service_note_at (&caller.base, former.path, "is a former name, and is erased too");
-        rc = s_erase_all_versions (&former);
-        rc = rc ? rc : s_erase_in_groups (&former);
-        self->erased += former.erased;
-    }
-    if (rc == 0 && self->lacks_names) {
-        dtctl_complain ("note: the nodes cannot tell whether the path has had other names; run the "
-                        "command for those too");
+        service_note_at (&caller.base, other.path, "is a former or later name, and is erased too");
+        rc = s_erase_all_versions (&other);
+        rc = rc || !self->only_hides ? rc : s_erase_in_groups (&other);
+        self->erased += other.erased;
     }
     return rc;
 }
@@ -204,13 +192,18 @@ static int s_erase_former_names (s_erasure_t *self)
 // --- the command ---------------------------------------------------------------------------------
 
 // A misspelt path would cost all groups their past, and leave the secret in its kept versions.
-static int s_check_path (const s_erasure_t *self)
+static int s_check_path (s_erasure_t *self)
 {
-    dtctl_await_replays (self->ctl);
-    dtctl_caller_t caller = dtctl_caller (self->ctl);
-    if (self->has_versions || dtctl_args_has (&self->ctl->args, "yes") ||
-        !document_past_is_unused (&caller.base, self->path, DT_AT_TIME (1))) {
+    if (dtctl_args_has (&self->ctl->args, "yes")) {
         return 0;
+    }
+    dtctl_caller_t caller = dtctl_caller (self->ctl);
+    self->only_looks = true;
+    const int rc = s_erase_all_versions (self);
+    self->only_looks = false;
+    if (rc || self->has_versions ||
+        !document_past_is_unused (&caller.base, self->path, DT_AT_TIME (1))) {
+        return rc;
     }
     return service_refuse_at (&caller.base, SERVICE_NOT_FOUND, self->path,
                               "does not exist, and the retained past shows no write there, so "
@@ -218,10 +211,32 @@ static int s_check_path (const s_erasure_t *self)
                               "to repeat an erasure, add --yes");
 }
 
+// Only an operator can delete the nodes' files, and has to confirm that.
+static int s_choose_way (s_erasure_t *self)
+{
+    const dtctl_args_t *args = &self->ctl->args;
+    dtctl_caller_t caller = dtctl_caller (self->ctl);
+    uint32_t rights = 0;
+    const int rc = access_own_rights (&caller.base, dt_text (""), &rights);
+    self->only_hides = dtctl_args_has (args, "hide-only") || !(rights & PROTOCOL_RIGHT_OPERATE);
+    if (rc == 0 && self->only_hides && self->path.bytes == 0) {
+        return dtctl_usage (self->ctl, "erasing the whole tree needs the permission operate, and "
+                                       "cannot be combined with --hide-only");
+    }
+    if (rc || self->only_hides || dtctl_args_has (args, "yes") ||
+        dtctl_confirm ("This ends the past of ALL paths, unlike --hide-only. Continue?")) {
+        return rc;
+    }
+    return dtctl_usage (self->ctl,
+                        "nothing was erased. Deleting the values from the nodes' files ends the "
+                        "past of all paths, so that no earlier mistake can be undone; confirm that "
+                        "with --yes. To hide the values from every read, and keep the past of the "
+                        "other paths, add --hide-only");
+}
+
 static void s_report (const s_erasure_t *self)
 {
     dtctl_output_t *out = self->ctl->out;
-    const bool cleans_files = !self->only_hides && !self->has_old_group;
     dtctl_output_simple (
         out, "kept values erased: %" PRIu64 "; history forgotten up to index %" PRIu64 "\n",
         self->erased, self->index);
@@ -229,23 +244,41 @@ static void s_report (const s_erasure_t *self)
     dtctl_output_text (out, "result", "forgotten");
     dtctl_output_number (out, "index", self->index);
     dtctl_output_number (out, "erased", self->erased);
-    dtctl_output_bool (out, "leaves_disks", cleans_files);
+    dtctl_output_bool (out, "leaves_disks", !self->only_hides);
     dtctl_output_end (out);
     dtctl_complain (
-        cleans_files
-            ? "note: the whole past of all groups has ended. The nodes now delete their old files, "
-              "and a node that is down does so when it returns"
-        : self->only_hides
+        self->only_hides
             ? "note: no read of this path shows its earlier values any more. They stay in the "
-              "nodes' files for "
-              "past-age (24 hours by default), and then until later writes replace those files. An "
-              "operator can delete them at once with the same command"
-            : "note: the values stay in the files of the groups below feature level 13; run dtctl "
-              "level raise, and then this command again");
+              "nodes' files until they are older than past-age (24 hours by default). An operator "
+              "can delete them at once with --yes in the place of --hide-only"
+            : "note: the whole past of all groups has ended. The nodes now delete their old files, "
+              "and a node that is down does so when it returns");
     dtctl_complain (
         "note: copies can remain in backups and their shipped log, change feeds, rendered "
         "files and their caches, and the nodes' directories groups/removed-*. Change a "
         "secret that has leaked");
+}
+
+// The other names are looked up first, because the erasure ends the past that knows them.
+static int s_erase (s_erasure_t *self)
+{
+    dtctl_caller_t caller = dtctl_caller (self->ctl);
+    json_t *names = nullptr;
+    const bool knows_names =
+        self->path.bytes == 0 || document_names_find (&caller.base, self->path, &names);
+    int rc = s_erase_all_versions (self);
+    if (rc == 0) {
+        const int names_rc = s_erase_other_names (self, names);
+        // A second attempt needs the past to find the names that are left.
+        rc = names_rc && !self->only_hides ? names_rc : s_erase_in_groups (self);
+        rc = rc ? rc : names_rc;
+    }
+    json_decref (names);
+    if (rc == 0 && !knows_names) {
+        dtctl_complain ("note: the path may have had other names, which the nodes cannot tell or "
+                        "you may not read; run the command for those too");
+    }
+    return rc;
 }
 
 int dtctl_erase (dtctl_t *self)
@@ -253,14 +286,16 @@ int dtctl_erase (dtctl_t *self)
     s_erasure_t erasure = {.ctl = self};
     int rc = dtctl_connect (self);
     rc = rc ? rc : dtctl_take_scope (self, self->args.arguments[0], &erasure.path);
-    rc = rc ? rc : s_erase_all_versions (&erasure);
-    rc = rc ? rc : s_check_path (&erasure);
     if (rc) {
         return rc;
     }
-    rc = s_erase_in_groups (&erasure);
-    rc = rc ? rc : s_erase_former_names (&erasure);
-    json_decref (erasure.former);
+    dtctl_await_replays (self);
+    rc = s_check_path (&erasure);
+    rc = rc ? rc : s_choose_way (&erasure);
+    if (rc) {
+        return rc;
+    }
+    rc = s_erase (&erasure);
     if (rc == 0) {
         s_report (&erasure);
     } else {

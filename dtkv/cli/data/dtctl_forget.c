@@ -15,6 +15,9 @@ static int dtctl_forget (dtctl_t *self)
     if (dtctl_args_has (&self->args, "versions")) {
         return dtctl_erase (self);
     }
+    if (dtctl_args_has (&self->args, "hide-only")) {
+        return dtctl_usage (self, "--hide-only needs --versions and a path");
+    }
     uint64_t index;
     const char *text = self->args.arguments[0];
     if (dtctl_parse_number (text, UINT64_MAX, &index) != 0 || index == 0) {
@@ -52,7 +55,8 @@ static int dtctl_forget (dtctl_t *self)
 // clang-format off
 static const dtctl_flag_t s_forget_flags[] = {
     {"versions", 0, NULL, "take a path instead of INDEX, and erase its earlier values", false},
-    {"yes", 'y', NULL, "with --versions: erase even if the path seems never to have existed", false},
+    {"hide-only", 0, NULL, "with --versions: leave the nodes' files, and so the past of other paths", false},
+    {"yes", 'y', NULL, "with --versions: do not ask, and erase even if the path seems never to have existed", false},
     {0},
 };
 
@@ -61,12 +65,13 @@ const dtctl_command_t dtctl_command_forget = {
     "Applies to all nodes of the group that gave out the index. Afterwards, get --at, diff and watch\n"
     "fail if they ask that group for an older state. Current keys and values are not affected.\n"
     "Kept versions stay. To erase a secret, replace it and use --versions with its path. That\n"
-    "hides all earlier values at and below the path from every read, and needs `admin` there.\n"
-    "If you also have `operate`, it ends the whole past of all groups, and the nodes delete the\n"
-    "files that held it. If the path does not exist and the past shows no write there, nothing is\n"
-    "erased and the exit code is 3.\n"
+    "hides all earlier values at and below the path, and under its other names, from every read.\n"
+    "It needs `admin` there. If you also have `operate`, choose between --hide-only and --yes,\n"
+    "which ends the whole past of all groups, so that the nodes can delete the files that held it.\n"
+    "If the path does not exist and the past shows no write there, nothing is erased and the exit\n"
+    "code is 3.\n"
     "\n"
-    "  dtctl forget --versions app.db.password\n"
+    "  dtctl forget --versions app.db.password --hide-only\n"
     "  dtctl forget 123456\n",
     s_forget_flags, 1, 1, dtctl_forget};
 // clang-format on

@@ -32,7 +32,8 @@ enum {
     DTKV_RECORD_TOPIC = 4,
     DTKV_RECORD_QUEUE,
     DTKV_RECORD_JOB,
-    DTKV_RECORD_ROW, // Of versions. It is the last kind that version 10 has.
+    DTKV_RECORD_ROW,   // Of versions. It is the last kind that version 10 has.
+    DTKV_RECORD_TEAMS, // The store's own, after those of all modules (dtkv_teams_stream.h).
 };
 
 #define DTKV_MODULE_ID(name, ...)    DTKV_MODULE_##name,

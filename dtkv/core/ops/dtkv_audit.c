@@ -494,14 +494,11 @@ void dtkv_audit_tell_applied (dtkv_audit_t *self, const session_applied_t *appli
     logged.index = applied->log_index;
     // What nobody asked for is not what `anyone` did.
     const bool asked = logged.type == DT_ENTRY_COMMAND && logged.operation != DTKV_RULES_COPY;
-    // Release 0.6.0 takes a line's index for its position in the log, and may return below level 13.
-    const uint64_t offset = applied->has_level_13 ? 0 : applied->index - applied->log_index;
     const dtkv_applied_t line = {
         .entry = &logged,
-        .index = applied->index - offset,
+        .index = applied->index,
         .code = outcome->code,
-        .first_index =
-            outcome->repeated ? outcome->index - (outcome->index > offset ? offset : 0) : 0,
+        .first_index = outcome->repeated ? outcome->index : 0,
         .reply = applied->reply,
         .name = who && asked ? (msgpack_slice_t){who->name, who->name_bytes} : (msgpack_slice_t){0},
     };

@@ -58,6 +58,10 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
     if (event && dtkv_erasures_hide (&view->tree->erasures, event)) {
         return dtkv_answer_nil (reply, dtkv_erasures_refuse (view->why));
     }
+    const dtkv_since_t since = dtkv_view_since (view, request);
+    if (event && dtkv_since_hides (dtkv_since_index (&since, event->index - 1), event)) {
+        return dtkv_answer_nil (reply, dtkv_since_refuse (&since, view->why));
+    }
     if (event) {
         dtkv_image_write (reply, dtkv_event_before (event), event->before_bytes,
                           !(request->flags & PROTOCOL_FLAG_NO_VALUES),
@@ -182,14 +186,18 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
     dt_buffer_deinit (&items);
 }
 
-// Returns 0, or the code that refuses a diff which could show erased values, or would lack renames.
+// Returns 0, or the code that refuses a diff which could show hidden values, or would lack renames.
 static int s_judge_part (const dtkv_view_t *view, const dtkv_request_t *request,
                          const dtkv_diff_part_t *part)
 {
+    const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    const dtkv_since_t since = dtkv_view_since (view, request);
+    if (part->from < part->to && dtkv_since_last (&since, path, part->from)) {
+        return dtkv_since_refuse (&since, view->why);
+    }
     if (request->flags == ONLY_MARKS) { // It shows no values.
         return dtkv_diff_lacks_renames (view, request, s_collect (view, request, part).rest) ? DTKV_COMPACTED : 0;
     }
-    const msgpack_slice_t path = {request->path.data, request->path.bytes};
     return part->from < part->to && dtkv_erasures_last (&view->tree->erasures, view->history, path,
                                                         part->from, view->tree->pacer)
                ? dtkv_erasures_refuse (view->why)

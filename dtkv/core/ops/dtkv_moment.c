@@ -46,12 +46,14 @@ static bool s_reaches (const dtkv_view_t *view, const dtkv_request_t *list, uint
     if (*index >= view->applied_index) {
         return *index == view->applied_index;
     }
+    const msgpack_slice_t path = {list->path.data, list->path.bytes};
+    const dtkv_since_t since = dtkv_view_since (view, list);
     return dtkv_switches_look_back (view->switches, list->path.data, list->path.bytes,
                                     list->flags & PROTOCOL_FLAG_RECURSIVE, index) &&
            view->tree->history && *index >= dtkv_history_oldest (view->history) &&
-           dtkv_erasures_last (&view->tree->erasures, view->history,
-                               (msgpack_slice_t){list->path.data, list->path.bytes}, *index,
-                               view->tree->pacer) == 0;
+           !dtkv_erasures_last (&view->tree->erasures, view->history, path, *index,
+                                view->tree->pacer) &&
+           !dtkv_since_last (&since, path, *index);
 }
 
 // Returns false if the event has put some of the list's paths into another group, or taken them from one.

@@ -14,6 +14,7 @@
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_pack.h"
+#include "dtkv/core/tree/dtkv_since.h"
 #include "raft/session/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/protocol_operation.h"
@@ -70,7 +71,23 @@ typedef struct {
     const dtkv_permit_t *permit; // by which who asks is judged; NULL: he is not
     dt_buffer_t *why;            // as in dtkv_context_t
     const dtkv_access_t *own_access; // The rules in this tree, whose numbers the sessions have.
+    uint64_t rules_index;            // No later entry has changed those.
 } dtkv_view_t;
+
+// What the reader may not see of the past at a request's path.
+static inline dtkv_since_t dtkv_view_since (const dtkv_view_t *view, const dtkv_request_t *request)
+{
+    const dtkv_permit_t *permit = view->permit;
+    const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    return (dtkv_since_t){
+        permit ? dtkv_access_since (permit->access, permit->who, path) : 0,
+        permit ? dtkv_since_rules_index (view->own_access, permit->access, view->rules_index) : 0,
+        view->history,
+        view->dates,
+        view->setbacks,
+        view->tree->pacer,
+    };
+}
 
 // The time until a temporary node's own deadline. Without a wall clock, a timer for a time of day has
 // the time that was left when it was set.

@@ -85,7 +85,8 @@ static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool o
                          const msgpack_slice_t *value)
 {
     dtkv_access_line_t line;
-    dtkv_access_text_t text = {.left = *value, .of_role = of_role};
+    dtkv_access_text_t text = {
+        .left = *value, .of_role = of_role, .has_since = self->tree->has_level_14};
     while (dtkv_access_text_next (&text, self->limits, &line)) {
         const dtkv_principal_t *owner =
             line.kind == DTKV_ACCESS_KEY ? s_other_owner (self, line.number, name) : NULL;

@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "raft/session/dtkv_cost.h"
+#include "raft/session/dtkv_access_since.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_index.h"
@@ -256,8 +257,8 @@ static int s_judge_keeping (const dtkv_context_t *self, const dtkv_path_t *path,
                               "keep; write it with a time to live");
 }
 
-int dtkv_put_value (dtkv_context_t *self, const dtkv_path_t *path, msgpack_slice_t value,
-                    uint32_t flags)
+static inline int s_put_value (dtkv_context_t *self, const dtkv_path_t *path, msgpack_slice_t value,
+                               uint32_t flags)
 {
     if (flags & PROTOCOL_FLAG_KEEP_TTL) {
         const int code = s_judge_keeping (self, path, flags);
@@ -302,6 +303,34 @@ int dtkv_put_value (dtkv_context_t *self, const dtkv_path_t *path, msgpack_slice
         return DTKV_SUCCESS_OVERWRITE;
     }
     return s_create_below (self, path, flags, &value);
+}
+
+// A rule that is made in this group gets the times of its permissions.
+static __attribute__ ((noinline)) int s_put_special (dtkv_context_t *self, const dtkv_path_t *path,
+                                                     msgpack_slice_t value, uint32_t flags)
+{
+    const dtkv_access_t *access = self->tree->access;
+    dtkv_rule_t rule;
+    dt_buffer_t text = {0};
+    if (self->tree->has_level_14 && access->in_force && access->source == 0 && value.bytes > 0 &&
+        dtkv_access_name_rule ((msgpack_slice_t){path->data, path->bytes}, &rule) &&
+        rule.kind != DTKV_RULE_LIMITS) {
+        rule.text = value;
+        dtkv_access_stamp (access, &rule, &(dtkv_rule_reading_t){self->limits, false, self->tree->pacer},
+                           self->change.wall_ms, &text);
+        value = (msgpack_slice_t){text.bytes > 0 ? text.data : value.data, text.bytes};
+    }
+    const int code = s_put_value (self, path, value, flags);
+    dt_buffer_deinit (&text);
+    return code;
+}
+
+int dtkv_put_value (dtkv_context_t *self, const dtkv_path_t *path, msgpack_slice_t value,
+                    uint32_t flags)
+{
+    return __builtin_expect (path->bytes > 0 && *path->data == '@', 0)
+               ? s_put_special (self, path, value, flags)
+               : s_put_value (self, path, value, flags);
 }
 
 int dtkv_make_directory (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)

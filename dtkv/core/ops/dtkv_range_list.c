@@ -219,14 +219,23 @@ static int s_find_directory (const dtkv_view_t *view, const dtkv_request_t *requ
     return request->flags & PROTOCOL_FLAG_ABSENT_OK ? 0 : DTKV_NOT_FOUND;
 }
 
-// Returns 0, or the code that refuses a list which could show erased values.
-static int s_judge_erasures (const dtkv_view_t *view, const dtkv_past_t *past)
+// Returns 0, or the code that refuses a list which could show hidden values.
+static int s_judge_past (const dtkv_view_t *view, const dtkv_request_t *request,
+                         const dtkv_past_t *past)
 {
     const dt_buffer_t *erasures = &view->tree->erasures;
-    for (size_t i = 0; erasures->bytes > 0 && i < past->count; i++) {
-        raft_pacer_charge (view->tree->pacer, erasures->bytes / DTKV_COST_BYTES_PER_NS);
+    const dtkv_since_t since = dtkv_view_since (view, request);
+    const uint64_t hidden = dtkv_since_index (&since, past->index);
+    if (past->itself && dtkv_since_hides (hidden, past->itself)) {
+        return dtkv_since_refuse (&since, view->why);
+    }
+    for (size_t i = 0; (erasures->bytes > 0 || hidden > 0) && i < past->count; i++) {
+        raft_pacer_charge (view->tree->pacer, 1 + erasures->bytes / DTKV_COST_BYTES_PER_NS);
         if (dtkv_erasures_hide (erasures, past->changed[i].first)) {
             return dtkv_erasures_refuse (view->why);
+        }
+        if (dtkv_since_hides (hidden, past->changed[i].first)) {
+            return dtkv_since_refuse (&since, view->why);
         }
     }
     return 0;
@@ -239,7 +248,7 @@ int dtkv_range_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     if (!code && request->scan.index && view->history->bytes_max) {
         rest.past = dtkv_pasts_get (view->pasts, view->history, &request->path, request->scan.index,
                                     view->tree->pacer);
-        code = s_judge_erasures (view, rest.past);
+        code = s_judge_past (view, request, rest.past);
     }
     code = code ? code : s_find_directory (view, request, &rest);
     if (code) {

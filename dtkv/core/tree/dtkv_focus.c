@@ -130,3 +130,23 @@ dtkv_focus_write_t dtkv_focus_find (const dtkv_focus_t *self, uint64_t index)
                                       {text + row->name_bytes, row->message_bytes}}
                : (dtkv_focus_write_t){.index = index, .name = {text, 0}, .message = {text, 0}};
 }
+
+void dtkv_focus_trim (dtkv_focus_t *self, uint64_t index)
+{
+    const s_row_t *rows = (const s_row_t *) (const void *) self->writes.data;
+    const size_t count = self->writes.bytes / sizeof *rows;
+    if (count == 0 || rows[count / 2].index > index) {
+        return;
+    }
+    dtkv_focus_t kept = {};
+    for (size_t i = count / 2; i < count; i++) {
+        if (rows[i].index > index) {
+            const dtkv_focus_write_t write = dtkv_focus_find (self, rows[i].index);
+            dtkv_focus_note (&kept, &write);
+        }
+    }
+    dt_buffer_deinit (&self->writes);
+    dt_buffer_deinit (&self->texts);
+    self->writes = kept.writes;
+    self->texts = kept.texts;
+}

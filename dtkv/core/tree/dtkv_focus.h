@@ -44,4 +44,7 @@ bool dtkv_focus_meets (const dtkv_focus_t *self, msgpack_slice_t path);
 void dtkv_focus_note (dtkv_focus_t *self, const dtkv_focus_write_t *write);
 dtkv_focus_write_t dtkv_focus_find (const dtkv_focus_t *self, uint64_t index);
 
+// Drop the entries up to an index, once they are half of all.
+void dtkv_focus_trim (dtkv_focus_t *self, uint64_t index);
+
 #endif // DTKV_FOCUS_H

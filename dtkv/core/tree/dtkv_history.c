@@ -576,6 +576,17 @@ void dtkv_history_forget (dtkv_history_t *self, uint64_t index)
     self->forgotten = index > self->forgotten ? index : self->forgotten;
 }
 
+void dtkv_history_drop (dtkv_history_t *self, uint64_t index)
+{
+    dt_assert (self->backlog.count == 0);
+    self->floor = dtkv_most (self->floor, index);
+    self->first = dtkv_history_find (self, index);
+    while (self->oldest && self->oldest->last <= self->first &&
+           (self->oldest != self->newest || self->oldest->used > 0)) {
+        s_drop_oldest_chunk (self);
+    }
+}
+
 static uint64_t s_index_at (const dtkv_history_t *self, uint64_t position)
 {
     return dtkv_history_is_deferred (self, position) ? self->backlog.removed.index
@@ -689,6 +700,25 @@ void dtkv_image_write (dt_buffer_t *out, const uint8_t *image, size_t bytes, boo
     if (with_meta) {
         dt_buffer_append (out, meta.data, meta.bytes);
     }
+}
+
+bool dtkv_image_is_sound (msgpack_slice_t image)
+{
+    enum { META_ELEMENTS = 9 };
+    if (image.bytes == 0) {
+        return true;
+    }
+    msgpack_cursor_t cursor = dtkv_cursor_of (image.data, image.bytes);
+    const uint32_t elements = msgpack_cursor_array (&cursor);
+    msgpack_cursor_uint_max (&cursor, UINT8_MAX);
+    if (!msgpack_cursor_take_nil (&cursor)) {
+        msgpack_cursor_bytes (&cursor);
+    }
+    const uint32_t meta_elements = msgpack_cursor_array (&cursor);
+    for (int i = 0; i < META_ELEMENTS; i++) {
+        msgpack_cursor_uint (&cursor);
+    }
+    return elements == 3 && meta_elements == META_ELEMENTS && msgpack_cursor_finished (&cursor);
 }
 
 // The number at a place of an image's meta.

@@ -172,6 +172,9 @@ void dtkv_history_rest (dtkv_history_t *self, bool rests, uint64_t floor);
 // to send do that: they go when there is no room for them.
 void dtkv_history_forget (dtkv_history_t *self, uint64_t index);
 
+// Drop the events up to an entry. There must be no backlog.
+void dtkv_history_drop (dtkv_history_t *self, uint64_t index);
+
 // Keep the bounds. Only between entries.
 void dtkv_history_trim (dtkv_history_t *self);
 
@@ -265,6 +268,9 @@ static inline size_t dtkv_event_large_bytes (const dtkv_event_t *self)
 // No bytes: nil.
 void dtkv_image_write (dt_buffer_t *out, const uint8_t *image, size_t bytes, bool with_value,
                        bool with_meta);
+
+// Whether stored bytes are empty, or are [flags, value or nil, meta], which the readers of images assert.
+bool dtkv_image_is_sound (msgpack_slice_t image);
 
 // The modify index an image shows.
 uint64_t dtkv_image_modify_index (const uint8_t *image, size_t bytes);

@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_focus.h"
+#include "dtkv/core/tree/dtkv_teams.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "raft/session/dtkv_cost.h"
@@ -74,8 +75,8 @@ static inline bool s_records (const dtkv_tree_t *tree, const uint8_t *path, size
                        dtkv_focus_meets (history->focus, (msgpack_slice_t){path, bytes}));
 }
 
-void dtkv_tree_record_begin (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes,
-                             const dtkv_node_t *before)
+static inline void s_begin (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes,
+                            const dtkv_node_t *before)
 {
     if (!s_records (self, path, path_bytes)) {
         return;
@@ -87,7 +88,7 @@ void dtkv_tree_record_begin (dtkv_tree_t *self, const uint8_t *path, size_t path
     }
 }
 
-void dtkv_tree_record_end (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *after)
+static inline void s_end (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *after)
 {
     if (!self->history || !self->history->recording) {
         return;
@@ -103,19 +104,37 @@ void dtkv_tree_record_end (dtkv_tree_t *self, const dtkv_change_t *change, const
     }
 }
 
+// The teams hear of nodes that come or go by a notice, because the history may leave those out.
+void dtkv_tree_record_begin (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes,
+                             const dtkv_node_t *before)
+{
+    s_begin (self, path, path_bytes, before);
+    if (dtkv_teams_exist (self->teams)) {
+        dtkv_teams_begin (self->teams, (msgpack_slice_t){path, path_bytes}, before);
+    }
+}
+
+void dtkv_tree_record_end (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *after)
+{
+    s_end (self, change, after);
+    if (dtkv_teams_exist (self->teams)) {
+        dtkv_teams_end (self->teams, change->index, after);
+    }
+}
+
 static void s_record_one_gone (dtkv_tree_t *self, const dtkv_change_t *change,
                                const dtkv_node_t *node, const uint8_t *path, size_t path_bytes)
 {
-    dtkv_tree_record_begin (self, path, path_bytes, node);
-    dtkv_tree_record_end (self, change, NULL);
+    s_begin (self, path, path_bytes, node);
+    s_end (self, change, NULL);
     raft_pacer_charge (self->pacer, DTKV_COST_NODE_NS);
 }
 
 static void s_record_one_come (dtkv_tree_t *self, const dtkv_change_t *change,
                                const dtkv_node_t *node, const uint8_t *path, size_t path_bytes)
 {
-    dtkv_tree_record_begin (self, path, path_bytes, NULL);
-    dtkv_tree_record_end (self, change, node);
+    s_begin (self, path, path_bytes, NULL);
+    s_end (self, change, node);
 }
 
 // What is below a directory, to be gone through backwards.
@@ -285,6 +304,10 @@ static void s_limit_backlog (dtkv_history_t *history, uint64_t added_bytes)
 void dtkv_recording_note_rename (dtkv_tree_t *tree, uint64_t index, const dtkv_path_t *from,
                                  const dtkv_path_t *to)
 {
+    if (dtkv_teams_exist (tree->teams)) {
+        dtkv_teams_note_rename (tree->teams, index, (msgpack_slice_t){from->data, from->bytes},
+                                (msgpack_slice_t){to->data, to->bytes});
+    }
     dtkv_history_t *history = tree->history;
     if (s_records (tree, from->data, from->bytes)) {
         dtkv_renames_add (&history->renames,

@@ -60,6 +60,19 @@ static size_t s_count_before (const dtkv_renames_t *self, uint64_t position)
     return low;
 }
 
+void dtkv_renames_at (const dtkv_renames_t *self, dtkv_renames_event_t event,
+                      msgpack_slice_t paths[2])
+{
+    size_t count;
+    s_row_t *const *rows = s_rows (self, &count);
+    const size_t at = s_count_before (self, event.position);
+    const s_row_t *row = at < count ? rows[at] : NULL;
+    if (row && row->position == event.position && row->index == event.index) {
+        paths[0] = (msgpack_slice_t){row->paths, row->from_bytes};
+        paths[1] = (msgpack_slice_t){row->paths + row->from_bytes, row->to_bytes};
+    }
+}
+
 // Old rows go when they are half of all, so that each row is moved only a few times.
 void dtkv_renames_add (dtkv_renames_t *self, dtkv_renames_event_t from, msgpack_slice_t to,
                        uint64_t oldest)

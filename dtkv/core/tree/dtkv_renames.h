@@ -28,6 +28,10 @@ void dtkv_renames_deinit (dtkv_renames_t *self);
 void dtkv_renames_add (dtkv_renames_t *self, dtkv_renames_event_t from, msgpack_slice_t to,
                        uint64_t oldest);
 
+// If a rename begins with an event, set its old and its new path. They last until the next change.
+void dtkv_renames_at (const dtkv_renames_t *self, dtkv_renames_event_t event,
+                      msgpack_slice_t paths[2]);
+
 // If a removal was a rename, replace the content of `to` by the new path, and return true.
 bool dtkv_renames_find (const dtkv_renames_t *self, dtkv_renames_event_t removal, dt_buffer_t *to);
 

@@ -80,9 +80,8 @@ void dtkv_switches_skip (dtkv_switches_t *self, dtkv_skip_t skip)
     }
 }
 
-void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint64_t floor)
+void dtkv_switches_trim (dtkv_switches_t *self, uint64_t floor)
 {
-    dt_assert (self->count == 0 || self->items[self->count - 1].index < added->index);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < self->count; i++) {
         if (self->items[i].index < floor) {
@@ -91,7 +90,15 @@ void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint6
             self->items[kept++] = self->items[i];
         }
     }
+    self->count = kept;
     s_drop_skips (self, floor);
+}
+
+void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint64_t floor)
+{
+    dt_assert (self->count == 0 || self->items[self->count - 1].index < added->index);
+    dtkv_switches_trim (self, floor);
+    const uint32_t kept = self->count;
     self->items = dt_realloc (self->items, (kept + 1) * sizeof *self->items);
     self->items[kept] = *added;
     self->items[kept].path = dt_memdup (added->path, added->path_bytes);

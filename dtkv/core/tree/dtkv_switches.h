@@ -1,7 +1,7 @@
 // dtkv_switches - the points in a store's history at which a subtree left or arrived.
 //
 // A move produces no event for each key, so the history alone would give wrong answers about the time
-// before a switch. Like the history, this list belongs to one node and is not in snapshots.
+// before a switch. Like the history, this list belongs to one node.
 
 #ifndef DTKV_SWITCHES_H
 #define DTKV_SWITCHES_H
@@ -55,7 +55,10 @@ typedef struct dtkv_switches {
 
 void dtkv_switches_deinit (dtkv_switches_t *self);
 
-// Append a copy of `added`, and drop the switches before `floor`, which the history no longer has.
+// Drop the switches before `floor`, which the history no longer has.
+void dtkv_switches_trim (dtkv_switches_t *self, uint64_t floor);
+
+// The same, and append a copy of `added`.
 void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint64_t floor);
 
 // Note a jump of the group's index. It is dropped like a switch.

@@ -79,6 +79,7 @@ typedef struct dtkv_tree {
     uint64_t directories;           // but for the root
     dtkv_undo_t *undo;              // borrowed; NULL: changes stand
     dtkv_history_t *history;        // borrowed; NULL: changes are not recorded
+    struct dtkv_teams *teams;       // Borrowed; NULL if teams have no histories of their own.
     struct dtkv_audit *audit;       // borrowed: hears what goes unnamed; NULL: nobody does
     dtkv_capture_fn *capture;       // NULL: nobody wants to know
     void *capture_context;
@@ -97,7 +98,7 @@ typedef struct dtkv_tree {
     dtkv_recording_t recording; // The events of the entry that is being applied.
     const dtkv_access_t *rules; // Borrowed, for dtkv_behalf.h. NULL below feature level 11.
     dtkv_listener_fn *listener; // The store's, which tells the modules.
-    uint32_t listeners;         // A bit for each module that listens.
+    uint32_t listeners;         // A bit for each module that listens, and the next one for `teams`.
     bool is_muted;              // The changes only serve a mount or a move, and are not for clients.
     DTKV_ENTRY_ORDER (DTKV_MODULE_STATE, ) // A pointer for each module, which owns it.
     uint64_t imported_version; // That of the value which is being put; 0: versions count as usual.

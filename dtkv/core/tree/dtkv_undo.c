@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "raft/session/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_teams.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 // How many leading bytes a path shares with the last one, in whole blocks.
@@ -168,6 +169,7 @@ void dtkv_undo_rollback (dtkv_undo_t *self, dtkv_tree_t *tree)
         raft_pacer_charge (tree->pacer, dtkv_cost_of_item (copies ? record->node->value_bytes : 0));
     }
     dtkv_recording_take_back (tree, self->events);
+    dtkv_teams_take_back (tree->teams, self->team_events);
     dtkv_tree_announce (tree, &(dtkv_notice_t){.kind = DTKV_TREE_UNDONE});
     s_clear (self);
 }

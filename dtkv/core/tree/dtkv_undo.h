@@ -47,6 +47,7 @@ typedef struct {
     dt_buffer_t paths;
     dt_buffer_t last; // The path of the newest record.
     uint64_t events; // recorded in the history meanwhile
+    uint64_t team_events; // The same for the histories of teams.
 } dtkv_undo_t;
 
 // A zeroed log is an empty one.

@@ -166,11 +166,13 @@ typedef struct {
     const dtkv_switch_t *until; // It gets the changes before the subtree left; or NULL.
 } s_start_t;
 
-static s_start_t s_find_start (const dtkv_watches_t *self, const watch_wanted_t *wanted)
+static s_start_t s_find_start (const dtkv_watches_t *self, const watch_stream_t *stream,
+                               const watch_wanted_t *wanted)
 {
     const dtkv_switches_t *switches = &self->view.switches;
     const msgpack_slice_t path = wanted->path;
-    s_start_t start = {wanted->after, watch_view_oldest (&self->view, path, wanted->after), NULL};
+    s_start_t start = {wanted->after,
+                       watch_view_oldest (&self->view, stream->who, path, wanted->after), NULL};
     uint32_t i = dtkv_switches_start (switches, path.data, path.bytes, start.after);
     for (; i < switches->count && !start.until; i++) {
         const dtkv_switch_t *moved = &switches->items[i];
@@ -361,7 +363,7 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, watch_body_t *bo
         watch_wanted_t wanted;
         watch_wanted_read (&body->watches, &wanted);
         s_start_t start = wanted.has_after && !wanted.initial && wanted.parts.bytes == 0
-                              ? s_find_start (self, &wanted)
+                              ? s_find_start (self, stream, &wanted)
                               : (s_start_t){0};
         int code = s_add_one (self, stream, &wanted, &start);
         watch_spend (self, ITEM_COST + NAME_BYTE_COST * (wanted.path.bytes + wanted.range.from.bytes +

@@ -337,7 +337,7 @@ static int s_resume (dtkv_watches_t *self, watch_t *watch, uint64_t after)
         parts->start = part->is_own && part->index < parts->start ? part->index : parts->start;
     }
     const msgpack_slice_t path = {watch->place->path, watch->place->path_bytes};
-    return parts->start < watch_view_oldest (&self->view, path, parts->start)
+    return parts->start < watch_view_oldest (&self->view, watch->stream->who, path, parts->start)
                ? DTKV_COMPACTED
                : s_check_way (self, watch);
 }

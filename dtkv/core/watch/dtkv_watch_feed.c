@@ -198,6 +198,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     dtkv_watch_block_t *block = dt_zalloc (1, sizeof *block);
     block->is_first = !self->has_begun;
     block->applied = applied;
+    block->rules_index = dtkv_store_rules_index (store);
     block->limits = *dtkv_store_limits (store);
     s_add_arrival (block, dtkv_store_tree (store));
     dtkv_history_cut (history, &self->history, &block->changes);

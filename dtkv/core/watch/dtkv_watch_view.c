@@ -6,6 +6,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_erasures.h"
+#include "dtkv/core/tree/dtkv_since.h"
 #include "raft/session/dtkv_helpers.h"
 
 enum {
@@ -33,6 +34,7 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
         watch_view_clear (self);
     }
     self->applied = block->applied;
+    self->rules_index = block->rules_index;
     self->limits = block->limits;
     dtkv_history_mirror_add (&self->mirror, &block->changes);
     self->has_lost_rights =
@@ -70,11 +72,16 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
     }
 }
 
-uint64_t watch_view_oldest (const watch_view_t *self, msgpack_slice_t path, uint64_t after)
+uint64_t watch_view_oldest (const watch_view_t *self, uint64_t who, msgpack_slice_t path,
+                            uint64_t after)
 {
     const dtkv_history_t *history = &self->mirror.history;
-    return dtkv_most (dtkv_history_oldest_watch (history),
-                      dtkv_erasures_last (&self->erasures, history, path, after, NULL));
+    const dtkv_since_t since = {
+        dtkv_access_since (&self->access, dtkv_access_who (&self->access, who), path),
+        self->rules_index, .history = history};
+    return dtkv_most (
+        dtkv_most (dtkv_history_oldest_watch (history), dtkv_since_last (&since, path, after)),
+        dtkv_erasures_last (&self->erasures, history, path, after, NULL));
 }
 
 // --- the newest event of a path ------------------------------------------------------------------

@@ -12,6 +12,7 @@ typedef struct {
     dtkv_limits_t limits;         // The store's limits at that index,
     dtkv_history_mirror_t mirror; // its history,
     dtkv_access_t access;         // the rules by which it judges reads,
+    uint64_t rules_index;         // since when its log has had those,
     bool has_lost_rights;         // whether the last block took a permission away,
     dtkv_mounts_t mounts;         // its mount points,
     dtkv_switches_t switches;     // and the moves of subtrees.
@@ -35,8 +36,9 @@ void watch_view_clear (watch_view_t *self);
 // Move the contents of the next block into the view, except for its answer.
 void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block);
 
-// The lowest after-index that is accepted for a watch of a path, as far as `after` is concerned.
-uint64_t watch_view_oldest (const watch_view_t *self, msgpack_slice_t path, uint64_t after);
+// The lowest after-index that is accepted for a client's watch of a path, as far as `after` is concerned.
+uint64_t watch_view_oldest (const watch_view_t *self, uint64_t who, msgpack_slice_t path,
+                            uint64_t after);
 
 // Whether a later entry is known to have changed the same path, or the same entry has undone the
 // event. In a long history, such a change may go unnoticed.

@@ -27,6 +27,7 @@ struct node_store {
     cross_service_t *crossing;    // Coordinates transactions across groups.
     cluster_actor_t *cluster;     // NULL if the node has no peer endpoint.
     dtkv_history_share_t history; // The memory for the last changes of all trees.
+    dtkv_teams_budget_t teams;    // The same for the past of all teams.
 };
 
 static int s_create (node_store_t **self_p, const node_config_t *config, const dt_env_t *env)
@@ -35,6 +36,7 @@ static int s_create (node_store_t **self_p, const node_config_t *config, const d
     self->config = config;
     self->env = env;
     self->history.bytes_max = config->history_bytes_total;
+    self->teams.age_ms = config->past_age_ms;
     return 0;
 }
 
@@ -90,6 +92,7 @@ static session_witness_t s_witness (node_store_t *self, uint32_t group_id)
 void node_store_listen (node_store_t *self, dtkv_store_options_t *options)
 {
     options->history_share = &self->history;
+    options->teams_budget = self->teams.age_ms > 0 ? &self->teams : NULL;
     options->audit = s_audit_of (self, options->group_id);
     options->on_act = node_acts_take_entry;
     options->act_argument = self->acts;

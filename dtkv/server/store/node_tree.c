@@ -25,6 +25,7 @@ dt_machine_t *node_tree_new (const node_config_t *config, uint32_t group_id, con
         .hash_seed = env->entropy (env),
         .history_bytes_max = config->presets.values[GROUP_SETTING_HISTORY_BYTES_MAX],
         .history_saved_above = HISTORY_SAVED_ABOVE,
+        .memory = shares ? shares->memory : NULL,
         .group_id = group_id,
     };
     if (shares && shares->store) {

@@ -4,6 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/wire/client_paths.h"
+#include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/access/access_rule.h"
 #include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_operation.h"
@@ -64,6 +65,31 @@ int access_rights (service_caller_t *caller, dt_bytes_t text, msgpack_slice_t pa
     const int rc = access_each_grant (caller, text, s_add_rights, &sum);
     *rights |= sum.rights;
     return rc;
+}
+
+int access_rights_of (service_caller_t *caller, dt_bytes_t name, dt_bytes_t path, uint32_t *rights)
+{
+    *rights = 0;
+    access_rule_t rule = access_rule (caller, DTKV_ACCESS_PATH_WHO, name);
+    if (access_rule_read (&rule)) {
+        rule.rc = access_rights (caller, dt_bytes (rule.text.data, rule.text.bytes),
+                                 (msgpack_slice_t){path.data, path.bytes}, rights);
+    }
+    return access_rule_end (&rule);
+}
+
+int access_own_rights (service_caller_t *caller, dt_bytes_t path, uint32_t *rights)
+{
+    access_rule_t own = access_rule (caller, DTKV_OWN_PATH, dt_text (""));
+    if (access_rule_read (&own)) {
+        const dt_bytes_t name = dt_bytes (own.text.data, own.text.bytes);
+        *rights = own.exists ? PROTOCOL_RIGHT_ADMIN | PROTOCOL_RIGHT_OPERATE : ACCESS_NO_RULES;
+        // Only the local administrator, who has no rule, has a space in its name.
+        if (own.exists && !memchr (name.data, ' ', name.bytes)) {
+            own.rc = access_rights_of (caller, name, path, rights);
+        }
+    }
+    return access_rule_end (&own);
 }
 
 static void s_add_path (void *user, const access_grant_t *grant)

@@ -22,6 +22,13 @@ int access_each_grant (service_caller_t *caller, dt_bytes_t text, access_grant_f
 int access_rights (service_caller_t *caller, dt_bytes_t text, msgpack_slice_t path,
                    uint32_t *rights);
 
+// Set *rights to what the principal with a name has at a path.
+int access_rights_of (service_caller_t *caller, dt_bytes_t name, dt_bytes_t path, uint32_t *rights);
+
+// The same for the caller. Without access rules, it has ACCESS_NO_RULES, which includes all rights.
+constexpr uint32_t ACCESS_NO_RULES = UINT32_MAX;
+int access_own_rights (service_caller_t *caller, dt_bytes_t path, uint32_t *rights);
+
 // The subtrees in which some permission is granted. Only `rights` is set at first.
 typedef struct {
     uint32_t rights;   // Any of these is enough.

@@ -36,7 +36,8 @@ bool access_rule_read (access_rule_t *self)
     self->writer = node.meta.writer;
     self->reads++;
     dt_buffer_clear (&self->text);
-    dt_buffer_append (&self->text, node.value.data, node.value.bytes);
+    dt_buffer_append (&self->text, node.value.data,
+                      self->has_times ? node.value.bytes : access_without_times (node.value).bytes);
     dt_result_free (&result);
     dt_buffer_deinit (&buffer);
     return self->rc == 0;
@@ -78,6 +79,12 @@ bool access_rule_change (access_rule_t *self)
         return false;
     }
     return access_rule_read (self);
+}
+
+dt_bytes_t access_without_times (dt_bytes_t text)
+{
+    const size_t bytes = dtkv_access_text_head ((msgpack_slice_t){text.data, text.bytes}).bytes;
+    return dt_bytes (text.data, bytes - (bytes > 0 && bytes < text.bytes)); // And their line break.
 }
 
 bool access_next_line (dt_bytes_t *text, dt_bytes_t *line)

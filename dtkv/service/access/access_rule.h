@@ -20,6 +20,8 @@ typedef struct {
     const char *directory; // Such as DTKV_ACCESS_PATH_WHO.
     dt_bytes_t name;       // Borrowed. Empty for the directory itself.
     dt_buffer_t text;
+    bool
+        has_times; // Set it to read the lines `since` too. The node keeps them if they are not written.
     bool exists; // When it was last read.
     uint64_t modify_index;
     uint64_t writer;
@@ -44,6 +46,9 @@ bool access_rule_change (access_rule_t *self);
 // Add a line to the text, or take one out. False: the text was already as it should be.
 bool access_rule_add (access_rule_t *self, const char *line);
 bool access_rule_remove (access_rule_t *self, const char *line);
+
+// A rule without the times of its permissions (dtkv_access_since.h).
+dt_bytes_t access_without_times (dt_bytes_t text);
 
 // Take the first line off a text. False: the text is empty.
 bool access_next_line (dt_bytes_t *text, dt_bytes_t *line);

@@ -3,10 +3,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/dt_calendar.h"
 #include "dtkv/client/wire/client_paths.h"
-#include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/access/access_grants.h"
 #include "dtkv/service/cluster/admin_quotas.h"
+#include "dtkv/service/service_past.h"
 #include "dtkv/service/txn_marker.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -38,32 +39,15 @@ typedef struct {
 
 // --- checks --------------------------------------------------------------------------------------
 
-static int s_rights (service_caller_t *caller, dt_bytes_t name, dt_bytes_t path, uint32_t *rights)
-{
-    *rights = 0;
-    access_rule_t rule = access_rule (caller, DTKV_ACCESS_PATH_WHO, name);
-    if (access_rule_read (&rule)) {
-        rule.rc = access_rights (caller, dt_bytes (rule.text.data, rule.text.bytes),
-                                 (msgpack_slice_t){path.data, path.bytes}, rights);
-    }
-    return access_rule_end (&rule);
-}
-
 static int s_may_manage (service_caller_t *caller, dt_bytes_t path, bool *may)
 {
-    access_rule_t own = access_rule (caller, DTKV_OWN_PATH, dt_text (""));
-    if (access_rule_read (&own) && !own.exists) {
-        own.rc = service_refuse (caller, SERVICE_NOT_FOUND,
-                                 "there are no access rules; run dtctl access init first");
-    }
-    const dt_bytes_t name = dt_bytes (own.text.data, own.text.bytes);
-    uint32_t rights = PROTOCOL_RIGHT_ADMIN;
-    // Only the local administrator, who has no rule, has a space in its name.
-    if (own.rc == 0 && !memchr (name.data, ' ', name.bytes)) {
-        own.rc = s_rights (caller, name, path, &rights);
-    }
+    uint32_t rights = 0;
+    const int rc = access_own_rights (caller, path, &rights);
     *may = rights & PROTOCOL_RIGHT_ADMIN;
-    return access_rule_end (&own);
+    return rights == ACCESS_NO_RULES
+               ? service_refuse (caller, SERVICE_NOT_FOUND,
+                                 "there are no access rules; run dtctl access init first")
+               : rc;
 }
 
 static int s_check_caller (const s_setup_t *self)
@@ -237,7 +221,7 @@ static int s_check (s_setup_t *self)
     s_find_home (self);
     uint32_t rights = 0;
     int rc = s_check_caller (self);
-    rc = rc ? rc : s_rights (caller, dt_text (team->name), team->directory, &rights);
+    rc = rc ? rc : access_rights_of (caller, dt_text (team->name), team->directory, &rights);
     self->has_rights = rights != 0;
     self->may_write = rights & PROTOCOL_RIGHT_WRITE;
     if (rc == 0 && rights & PROTOCOL_RIGHT_ADMIN) {
@@ -375,7 +359,7 @@ static int s_choose_markers (s_setup_t *self)
     const dt_bytes_t path = dt_bytes (self->markers.data, self->markers.bytes);
     uint32_t rights;
     bool may = false;
-    int rc = s_rights (self->caller, dt_text (team->name), path, &rights);
+    int rc = access_rights_of (self->caller, dt_text (team->name), path, &rights);
     if (rc == 0 && !(rights & PROTOCOL_RIGHT_WRITE)) {
         rc = s_may_manage (self->caller, path, &may);
         if (rc == 0 && !may) {
@@ -493,12 +477,28 @@ static int s_principal (s_setup_t *self)
         self->is_changed |= self->grants && s_grant (&rule, "all", team->directory);
         self->is_changed |= self->grants && s_grant (&rule, "create", team->directory);
         self->is_changed |= markers.bytes > 0 && s_grant (&rule, "all", markers);
+        self->is_changed |= team->has_past && s_grant (&rule, "since 0 read", team->directory);
         if (!self->is_changed || !self->writes) {
             break;
         }
     }
-    dt_buffer_append (&self->lines, rule.text.data, rule.text.bytes);
+    const dt_bytes_t text = access_without_times (dt_bytes (rule.text.data, rule.text.bytes));
+    dt_buffer_append (&self->lines, text.data, text.bytes);
     return access_rule_end (&rule);
+}
+
+// The group's log may reach further, until other teams push it out.
+static void s_show_past (s_setup_t *self)
+{
+    uint64_t from_ms;
+    char text[sizeof "since " + DT_CALENDAR_BYTES] = "since ";
+    const int code = service_past_of_team (self->caller, self->team->directory, &from_ms);
+    dt_calendar_write (from_ms, text + strlen (text));
+    self->team->report (self->team, "past",
+                        dt_text (code == DT_SUCCESS     ? text
+                                 : code == DT_COMPACTED ? "shared with the rest of its group"
+                                                        : "unknown"),
+                        false);
 }
 
 static int s_run_parts (s_setup_t *self, bool reports)
@@ -519,6 +519,9 @@ static int s_run_parts (s_setup_t *self, bool reports)
             self->team->report (self->team, parts[i].name,
                                 dt_bytes (self->lines.data, self->lines.bytes), self->is_changed);
         }
+    }
+    if (rc == 0 && self->shows) {
+        s_show_past (self);
     }
     return rc;
 }
@@ -579,7 +582,7 @@ static int s_show_by_quota (s_setup_t *self)
         if (path.bytes == team->directory.bytes && client_path_is_within (path, team->directory)) {
             uint32_t rights;
             s_find_home (self);
-            int rc = s_rights (self->caller, dt_text (team->name), path, &rights);
+            int rc = access_rights_of (self->caller, dt_text (team->name), path, &rights);
             rc = rc ? rc : s_run_parts (self, true);
             if (rc == 0 && !(rights & PROTOCOL_RIGHT_WRITE)) {
                 team->report (team, "state", dt_text (rights ? PARTLY_SUSPENDED : "suspended"),

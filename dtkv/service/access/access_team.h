@@ -28,6 +28,7 @@ typedef struct access_team {
     protocol_quota_t quota; // PROTOCOL_QUOTA_NONE keeps an amount, or takes the default.
     protocol_own_limits_t limits; // 0 keeps a limit as it is.
     uint32_t group;               // The caller's, which has the rules and the root of the tree.
+    bool has_past;                // It may read what the directory was before it got it.
     bool is_dry_run;
     // Called for each part, such as "quota", with the lines that it has now or would have.
     void (*report) (const struct access_team *team, const char *part, dt_bytes_t lines,

@@ -3,13 +3,13 @@
 #include <inttypes.h>
 
 #include "base/dt_calendar.h"
-#include "base/dt_moment_posix.h"
 #include "base/dt_pause_posix.h"
 #include "dtkv/client/calls/client_diff.h"
 #include "dtkv/client/calls/client_past.h"
 #include "dtkv/client/calls/client_seek.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/wire/client_paths.h"
+#include "dtkv/service/service_past.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_types.h"
@@ -26,9 +26,9 @@ typedef struct {
 
 int document_past_refuse (service_caller_t *caller)
 {
-    return service_refuse (caller, SERVICE_INVALID,
-                           "the node cannot read that moment: it is ahead of the node's clock or "
-                           "log, or the node still runs 0.6.0 and must be upgraded first");
+    return service_refuse (
+        caller, SERVICE_INVALID,
+        "the node cannot read that moment: it is ahead of the node's clock or log");
 }
 
 static void s_count_reply (void *user, const dt_result_t *reply)
@@ -140,19 +140,6 @@ static int s_refuse_uncertain (s_choice_t *self, uint64_t index, uint64_t end)
 
 // --- the earliest time ---------------------------------------------------------------------------
 
-// The time with which a refusal ends if the past is too short; otherwise 0.
-static uint64_t s_earliest_ms (const dt_result_t *result)
-{
-    char text[DT_CALENDAR_BYTES + 1] = "";
-    if (dt_result_reason (result) == DT_REASON_BEFORE_PAST &&
-        result->message.bytes >= DT_CALENDAR_BYTES) {
-        const char *end = (const char *) result->message.data + result->message.bytes;
-        memcpy (text, end - DT_CALENDAR_BYTES, DT_CALENDAR_BYTES);
-    }
-    uint64_t time_ms;
-    return dt_moment_parse_utc (text, &time_ms) ? time_ms : 0;
-}
-
 static bool s_reaches (s_choice_t *self, uint64_t time_ms)
 {
     self->replies = 0;
@@ -166,13 +153,17 @@ static bool s_reaches (s_choice_t *self, uint64_t time_ms)
 static uint64_t s_search_earliest (const s_choice_t *refused, uint64_t time_ms)
 {
     s_choice_t self = {refused->caller, refused->path, .use = refused->use};
-    const uint64_t named_ms = s_earliest_ms (refused->result);
+    const uint64_t named_ms = service_past_earliest_ms (refused->result);
     // Right after an erasure, the group allows for a leader whose clock is ahead. Name no time before it has come.
     const int64_t ahead_ms = (int64_t) (named_ms - service_wall_ms ());
     if (ahead_ms > 0 && ahead_ms <= PROTOCOL_SKEW_MS) {
         dt_pause_ms ((uint32_t) ahead_ms);
     }
-    uint64_t low = named_ms > time_ms ? named_ms : time_ms;
+    uint64_t low = named_ms, team_ms;
+    if (service_past_of_team (self.caller, self.path, &team_ms) == DT_SUCCESS && team_ms < low) {
+        low = team_ms;
+    }
+    low = low > time_ms ? low : time_ms;
     uint64_t high = service_wall_ms ();
     if (s_reaches (&self, low)) {
         high = low;
@@ -193,7 +184,7 @@ static int s_refuse_early (const s_choice_t *self, uint64_t earliest_ms)
     char time[DT_CALENDAR_BYTES];
     dt_calendar_write (earliest_ms, time);
     dt_result_t refusal = *self->result;
-    const bool has_time = s_earliest_ms (&refusal) != 0;
+    const bool has_time = service_past_earliest_ms (&refusal) != 0;
     dt_buffer_t text = {0};
     dt_buffer_append (&text, refusal.message.data,
                       refusal.message.bytes - (has_time ? DT_CALENDAR_BYTES : 0));
@@ -371,7 +362,7 @@ bool document_past_is_unused (service_caller_t *caller, dt_bytes_t path, uint64_
         options = caller->options (caller, DT_KEYS_ONLY);
         dt_result_free (&result);
         code = dt_client_past_log (caller->client, path, &range, &options, &result);
-        range.from_index = DT_AT_TIME (s_earliest_ms (result));
+        range.from_index = DT_AT_TIME (service_past_earliest_ms (result));
     }
     dt_iterator_t items;
     dt_versions_cursor_t next;
@@ -380,110 +371,4 @@ bool document_past_is_unused (service_caller_t *caller, dt_bytes_t path, uint64_
                            !dt_version_next (&items, &write);
     dt_result_free (&result);
     return is_unused;
-}
-
-// --- former names --------------------------------------------------------------------------------
-
-static void s_take_renames (void *renames, const dt_result_t *reply)
-{
-    dt_iterator_t items = {0};
-    (void) dt_result_diff (reply, &items, NULL);
-    for (dt_diff_item_t item; dt_diff_item_next (&items, &item);) {
-        if (!document_is_types (item.path) && item.before.value.bytes > 0) {
-            json_array_append_new (
-                renames,
-                json_pack ("[o, o]", json_stringn_nocheck (item.path.data, item.path.bytes),
-                           json_stringn_nocheck (item.before.value.data, item.before.value.bytes)));
-        }
-    }
-}
-
-// The highest directory above a path that the caller may read, or else the path.
-static dt_bytes_t s_readable_top (service_caller_t *caller, dt_bytes_t path)
-{
-    for (dt_bytes_t above = path; above.bytes > 0; path = above) {
-        above = document_directory (document_prefix (above));
-        const dt_call_options_t options = caller->options (caller, 0);
-        if (dt_client_get (caller->client, above, &options, NULL) == DT_DENIED) {
-            break;
-        }
-    }
-    return path;
-}
-
-// Append the old and the new name of each key that was renamed below `top`. Returns a code of the client.
-static int s_list_renames (service_caller_t *caller, dt_bytes_t top, json_t *renames)
-{
-    const client_diff_hooks_t hooks = {.user = renames, .take_reply = s_take_renames};
-    dt_diff_range_t range = {.from_index = DT_AT_TIME (1)};
-    dt_result_t *result = NULL;
-    int code;
-    for (bool more = true; more;) {
-        const dt_call_options_t options = caller->options (caller, DT_PREVIOUS | DT_NO_VALUES);
-        dt_result_t *previous = result;
-        code = client_diff (caller->client, top, &range, &options, &hooks, &result);
-        const uint64_t earliest_ms = s_earliest_ms (result);
-        more = earliest_ms > protocol_past_time_ms (range.from_index);
-        range = (dt_diff_range_t){.from_index = more ? DT_AT_TIME (earliest_ms) : range.from_index};
-        more |= code == DT_SUCCESS && dt_result_diff (result, &(dt_iterator_t){0}, &range.after) &&
-                range.after.bytes > 0;
-        dt_result_free (&previous);
-    }
-    dt_result_free (&result);
-    return code;
-}
-
-static dt_bytes_t s_name (const json_t *rename, size_t which)
-{
-    const json_t *name = json_array_get (rename, which);
-    return dt_bytes (json_string_value (name), json_string_length (name));
-}
-
-// If a rename has led to `path`, or to a place above or below it, the name before that; otherwise empty.
-static dt_bytes_t s_former_name (const json_t *rename, dt_bytes_t path, dt_buffer_t *name)
-{
-    const dt_bytes_t from = s_name (rename, 0), to = s_name (rename, 1);
-    dt_buffer_clear (name);
-    if (client_path_is_within (path, to)) {
-        dt_buffer_append (name, from.data, from.bytes);
-        dt_buffer_append (name, (const char *) path.data + to.bytes, path.bytes - to.bytes);
-    }
-    return client_path_is_within (to, path) ? from : dt_bytes (name->data, name->bytes);
-}
-
-static bool s_is_covered (const json_t *names, dt_bytes_t path)
-{
-    while (path.bytes > 0 && !document_map_get (names, path)) {
-        path = document_directory (document_prefix (path));
-    }
-    return path.bytes > 0;
-}
-
-// A map is iterated in the order of insertion, so the loop reaches the names that it adds. Renames in a
-// circle can make them longer without end.
-bool document_past_former_names (service_caller_t *caller, dt_bytes_t path, json_t **names)
-{
-    enum { NAMES_MAX = 100 };
-    json_t *renames = json_array ();
-    const int code = s_list_renames (caller, s_readable_top (caller, path), renames);
-    dt_buffer_t name = {0};
-    bool is_whole = code == DT_SUCCESS;
-    document_map_set (names, path, json_true ());
-    for (void *at = json_object_iter (*names); at; at = json_object_iter_next (*names, at)) {
-        for (size_t i = 0; i < json_array_size (renames); i++) {
-            const dt_bytes_t former =
-                s_former_name (json_array_get (renames, i), document_map_name (at), &name);
-            if (former.bytes == 0 || s_is_covered (*names, former)) {
-                continue;
-            }
-            is_whole &= json_object_size (*names) <= NAMES_MAX;
-            if (json_object_size (*names) <= NAMES_MAX) {
-                document_map_set (names, former, json_true ());
-            }
-        }
-    }
-    dt_buffer_deinit (&name);
-    (void) json_object_deln (*names, path.data, path.bytes);
-    json_decref (renames);
-    return is_whole;
 }

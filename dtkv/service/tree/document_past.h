@@ -7,8 +7,6 @@
 #ifndef DOCUMENT_PAST_H
 #define DOCUMENT_PAST_H
 
-#include <jansson.h>
-
 #include "dtkv/service/service_caller.h"
 #include "transport/protocol/protocol_past.h"
 
@@ -30,10 +28,6 @@ int document_past_choose (service_caller_t *caller, dt_bytes_t path, document_pa
 // Whether a path is probably misspelt: it does not exist, and no write at or below it is known. The search
 // begins at `since`, or where the retained past does. False if the nodes cannot tell. This reports nothing.
 bool document_past_is_unused (service_caller_t *caller, dt_bytes_t path, uint64_t since);
-
-// Fill a map, which the caller frees, with the paths from which keys were renamed to this one or below it, as far
-// as the retained past and the caller's permissions reach. False if the nodes cannot tell. This reports nothing.
-bool document_past_former_names (service_caller_t *caller, dt_bytes_t path, json_t **names);
 
 // Report that a node has refused a marked index as one in its future.
 int document_past_refuse (service_caller_t *caller);

@@ -738,6 +738,7 @@ void document_secrets_recall (document_secrets_t *self, uint64_t since)
     if (is_first) {
         s_begin (self);
         self->since = since;
+        document_secrets_follow_departures (self);
     }
     if (!protocol_past_is_marked (self->since)) {
         s_scout (self, since, is_first);

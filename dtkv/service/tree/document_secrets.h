@@ -92,6 +92,9 @@ bool document_secrets_is_certain (const document_secrets_t *self);
 // Likewise: assume the former names of secrets, once `renames` is complete.
 void document_secrets_follow_renames (document_secrets_t *self);
 
+// And those of the secrets that kept versions show to have left the view.
+void document_secrets_follow_departures (document_secrets_t *self);
+
 // Whether a value is the mask, and not a stored value that reads the same.
 bool document_is_masked (dt_bytes_t value);
 

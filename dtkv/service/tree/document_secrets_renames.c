@@ -1,9 +1,11 @@
-// Finds the former names of secrets, for the views that have no kept versions.
+// Finds the former names of secrets, where the log of kept versions does not show them.
 
+#include "dtkv/service/service_retry.h"
+#include "dtkv/service/tree/document_names.h"
 #include "dtkv/service/tree/document_secrets.h"
 
 // Each view of another path may need a replay. Keys that were renamed to further paths are masked.
-enum { OTHER_VIEWS_MAX = 4, DEPTH_MAX = 2 };
+enum { OTHER_VIEWS_MAX = 4, DEPTH_MAX = 2, LOOKUPS_MAX = 100 };
 
 typedef struct {
     document_secrets_t *secrets;
@@ -117,4 +119,48 @@ void document_secrets_follow_renames (document_secrets_t *self)
     for (size_t i = 0; i < search.others_count; i++) {
         document_secrets_deinit (&search.others[i]);
     }
+}
+
+// --- keys that have left a view of kept versions -------------------------------------------------
+
+static void s_note_departure (void *user, const document_rename_t *rename)
+{
+    s_search_t *self = user;
+    const dt_bytes_t top = self->secrets->top;
+    if (s_is_below (rename->from, top) &&
+        (rename->to.bytes == 0 || !s_is_below (rename->to, top))) {
+        json_array_append_new (
+            self->found,
+            json_pack ("[o, o, b]", json_stringn_nocheck (rename->from.data, rename->from.bytes),
+                       json_stringn_nocheck (rename->to.data, rename->to.bytes), rename->is_there));
+        document_secrets_want (self->secrets, rename->to);
+    }
+}
+
+static dt_bytes_t s_name_at (const json_t *departure, size_t at)
+{
+    const json_t *name = json_array_get (departure, at);
+    return dt_bytes (json_string_value (name), json_string_length (name));
+}
+
+// The marks of a key that has gone from its new place too are not known, so it counts as secret.
+void document_secrets_follow_departures (document_secrets_t *self)
+{
+    service_caller_t *caller = self->lookup.caller;
+    s_search_t search = {.secrets = self, .found = json_array ()};
+    self->is_blind |=
+        service_may_pass (document_names_each_kept (caller, self->top, s_note_departure, &search));
+    for (size_t i = 0, lookups = 0; i < json_array_size (search.found); i++) {
+        const json_t *departure = json_array_get (search.found, i);
+        const dt_bytes_t to = s_name_at (departure, 1);
+        const dt_call_options_t options = caller->options (caller, DT_NO_VALUES);
+        const bool exists = json_is_true (json_array_get (departure, 2)) ||
+                            (to.bytes > 0 && lookups++ < LOOKUPS_MAX &&
+                             dt_client_get (caller->client, to, &options, nullptr) == DT_SUCCESS);
+        if (!exists || document_secrets_has (self, to)) {
+            document_secrets_assume (self, s_name_at (departure, 0),
+                                     exists && document_secrets_is_certain (self));
+        }
+    }
+    json_decref (search.found);
 }

@@ -280,8 +280,11 @@ static void s_keep_tie (dtkv_crossing_t *self)
         dtkv_buffer_set (&self->tie, self->step.tie.data, self->step.tie.bytes);
         dtkv_tie_add (&self->tie, (dtkv_tie_member_t){.ticket = self->taken->began_ms});
     }
-    dtkv_history_tie (&store->history, store->applied_index, dtkv_slice_of (&self->tie));
-    dtkv_history_trim (&store->history);
+    dtkv_teams_tie (store->tree.teams, store->applied_index, dtkv_slice_of (&self->tie));
+    if (store->history.bytes_max > 0) {
+        dtkv_history_tie (&store->history, store->applied_index, dtkv_slice_of (&self->tie));
+        dtkv_history_trim (&store->history);
+    }
 }
 
 bool dtkv_crossing_wrap (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *body,
@@ -332,7 +335,7 @@ bool dtkv_crossing_wrap (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer
         self.verdict.kind = DTKV_VERDICT_AMBIGUOUS; // The same holds here.
     }
     dtkv_verdict_write (&self.verdict, body);
-    if (store->history.bytes_max > 0 && self.step.kind != DTKV_CROSS_ASK) {
+    if (self.step.kind != DTKV_CROSS_ASK) {
         s_keep_tie (&self);
     }
     if (store->history.bytes_max > 0 && self.step.kind == DTKV_CROSS_DECIDE) {

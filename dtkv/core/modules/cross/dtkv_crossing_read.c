@@ -21,6 +21,7 @@ typedef struct {
     uint16_t operation;
     dtkv_request_t request;
     dtkv_view_t view;
+    dtkv_permit_t permit;
     const dtkv_principal_t *who;      // NULL without access rules.
     int code;                         // Of the part,
     dt_buffer_t reply, answers;       // and the rest of its vote.
@@ -46,8 +47,9 @@ static int s_decode (s_part_t *self)
     }
     self->who = dtkv_access_who (access, step->flags & DTKV_CROSS_PROVEN ? step->principal
                                                                          : DTKV_ACCESS_NOBODY);
-    const dtkv_permit_t permit = dtkv_store_permit (store, access, self->who);
-    return dtkv_permit (&permit, self->operation, &self->request);
+    self->permit = dtkv_store_permit (store, access, self->who);
+    self->view.permit = &self->permit;
+    return dtkv_permit (&self->permit, self->operation, &self->request);
 }
 
 static bool s_is_misrouted (s_part_t *self)

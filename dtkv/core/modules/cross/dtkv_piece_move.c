@@ -107,6 +107,7 @@ static int s_depart (dtkv_context_t *context, const dtkv_request_t *request)
             return dtkv_reply_nil (context, DTKV_SUCCESS);
         }
         dtkv_recording_note_rename (context->tree, context->change.index, from, to);
+        dtkv_versions_note_departure (context->tree->versions, from, to);
     }
     context->tested = NULL; // A move loses no key.
     return code ? dtkv_reply_nil (context, code)

@@ -37,6 +37,7 @@ void dtkv_versions_destroy (dtkv_versions_t **self_p)
         dtkv_versions_discard (self);
         dtkv_rows_deinit (&self->rows);
         dtkv_rows_deinit (&self->by_index);
+        dtkv_rows_deinit (&self->renames);
         dtkv_rows_deinit (&self->costly);
         free (self);
     }
@@ -47,10 +48,14 @@ uint64_t dtkv_versions_digest (const dtkv_versions_t *self)
     return self ? self->rows.digest : 0;
 }
 
+static uint64_t s_memory (const dtkv_rows_t *rows)
+{
+    return rows->bytes + rows->order.nodes * ROW_MEMORY;
+}
+
 uint64_t dtkv_versions_memory (const dtkv_versions_t *self)
 {
-    return self ? self->rows.bytes + self->by_index.bytes +
-                      (self->rows.order.nodes + self->by_index.order.nodes) * ROW_MEMORY
+    return self ? s_memory (&self->rows) + s_memory (&self->by_index) + s_memory (&self->renames)
                 : 0;
 }
 
@@ -113,6 +118,7 @@ int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t by
     }
     const dtkv_row_t *row = dtkv_order_last (&rows->order);
     dtkv_stamps_note (tree->versions, row, true);
+    dtkv_versions_index_rename (tree->versions, row, true);
     return s_is_sound (row) ? taken : DT_ERR_CORRUPT;
 }
 
@@ -337,6 +343,7 @@ void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t
     uint8_t copy[DTKV_WRITE_KEY_BYTES];
     const bool is_write =
         key.bytes == sizeof copy && key.data[0] == 'W' && dtkv_stamps_latest (self);
+    const bool is_change = key.bytes > sizeof copy && key.data[0] == 'W';
     const dtkv_row_t *old = is_write ? dtkv_rows_get (&self->rows, key) : NULL;
     if (old) {
         dtkv_stamps_note (self, old, false);
@@ -347,6 +354,8 @@ void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t
     scope->bytes += self->rows.bytes - before;
     if (is_write) {
         dtkv_stamps_note (self, dtkv_rows_get (&self->rows, key), true);
+    } else if (is_change && value.data.bytes > 0) {
+        dtkv_versions_index_rename (self, dtkv_rows_get (&self->rows, key), true);
     }
 }
 
@@ -357,6 +366,7 @@ void dtkv_scope_remove (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_r
     }
     s_observe (self, scope, dtkv_row_key (row), true);
     dtkv_stamps_note (self, row, false);
+    dtkv_versions_index_rename (self, row, false);
     const uint64_t before = self->rows.bytes;
     dtkv_rows_remove (&self->rows, row);
     scope->bytes -= before - self->rows.bytes;

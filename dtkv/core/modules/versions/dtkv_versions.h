@@ -7,7 +7,7 @@
 //     S path                      those of dtkv_scope_t
 //     V path 0 0 index            DTKV_VERSION_...                the value, or a splice (dtkv_splices.h)
 //     W scope-id ~index           DTKV_WRITE_...                  the writer's name, the message
-//     W scope-id ~index path 0    DTKV_CHANGE_...                 the path it was moved from, if any
+//     W scope-id ~index path 0    DTKV_CHANGE_...                 the path it was moved from or, from level 14 on, to
 //     T scope-id ~0               1 in the pass over `%types`     the V key at which trimming continues
 //     K scope-id ~index           the last index before a jump to that index
 //     C                           the latest stamp
@@ -124,6 +124,7 @@ enum { DTKV_VERSIONS_SUMS = 16 };
 typedef struct dtkv_versions {
     dtkv_rows_t rows;
     dtkv_rows_t by_index; // Finds the stamp of a write (dtkv_stamps.c). It is derived from `rows`.
+    dtkv_rows_t renames;  // Likewise (dtkv_versions_renames.c).
     dtkv_tree_t *tree;    // Borrowed.
     uint64_t due_ms;      // There is nothing to trim before this cluster time.
 
@@ -141,9 +142,10 @@ typedef struct dtkv_versions {
     uint64_t costly_versions;
 
     // These are about the current entry.
-    dtkv_rows_t touched; // The state that each path had before it, under its V key for index 0.
-    dtkv_rows_t gaps;    // The paths of the scopes in which it has changed too much.
-    dtkv_rows_t moves;   // The source of each move into a scope, under the target's path.
+    dtkv_rows_t touched;    // The state that each path had before it, under its V key for index 0.
+    dtkv_rows_t gaps;       // The paths of the scopes in which it has changed too much.
+    dtkv_rows_t moves;      // The source of each move into a scope, under the target's path.
+    dtkv_rows_t departures; // The target of each move from a scope, under the source's path.
     uint64_t visits;
     dtkv_stamped_t agreed; // What the groups of a transaction have agreed on; or 0.
 } dtkv_versions_t;
@@ -287,6 +289,10 @@ dtkv_listener_fn dtkv_versions_listen;
 void dtkv_versions_note_move (dtkv_versions_t *self, const dtkv_path_t *from,
                               const dtkv_path_t *to);
 
+// The same if it moves to another group.
+void dtkv_versions_note_departure (dtkv_versions_t *self, const dtkv_path_t *from,
+                                   const dtkv_path_t *to);
+
 // The versions of a mounted part stay behind in its group, so the entry leaves a gap. Accepts NULL.
 void dtkv_versions_note_loss (dtkv_versions_t *self, const dtkv_path_t *path);
 
@@ -301,6 +307,11 @@ typedef struct {
 // At the end of an entry that has visits or gaps: make a version of each touched path that is different now.
 void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t now_ms,
                            dtkv_author_t author);
+
+// --- dtkv_versions_renames.c ---
+
+// Call this after any row has been added, and before it is removed.
+void dtkv_versions_index_rename (dtkv_versions_t *self, const dtkv_row_t *row, bool is_added);
 
 // --- dtkv_versions_skips.c ---
 

@@ -35,6 +35,7 @@ typedef struct {
     bool merges_types;           // The caller deals with `%types` keys that were changed again.
     bool reports_lost;           // See MODE_LOST.
     dtkv_versions_order_t order; // All zero unless writes have to be placed by their stamps.
+    dtkv_since_t since;
 } s_diff_t;
 
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -111,6 +112,15 @@ static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t b
     }
 }
 
+// Whether an earlier state was replaced before the reader's permission.
+static bool s_is_hidden (const dtkv_versions_t *versions, const dtkv_scope_t *scope,
+                         dtkv_state_t state, const dtkv_since_t *since)
+{
+    return since->since_ms != 0 && state.until_index != 0 && state.kind != DTKV_STATE_ABSENT &&
+           state.kind != DTKV_STATE_UNKNOWN &&
+           dtkv_write_is_hidden (dtkv_scope_write (versions, scope, state.until_index), since);
+}
+
 // Append an item if the path has to go back. Returns 0, or why it cannot.
 static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t scratch[2],
                       dt_buffer_t *out)
@@ -137,6 +147,9 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t sc
     }
     if (before.until_index == 0) {
         return 0;
+    }
+    if (s_is_hidden (tree->versions, &self->scope, before, &self->since)) {
+        return dtkv_since_refuse (&self->since, self->view->why);
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
     before = dtkv_splices_resolve (tree->versions, path, before, &scratch[0]);
@@ -283,7 +296,8 @@ static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_bu
                      .asked = request->versions.index - (mode > 0),
                      .is_undo = mode > 0,
                      .merges_types = mode == MODE_MERGE,
-                     .reports_lost = request->versions.mode >= MODE_LOST};
+                     .reports_lost = request->versions.mode >= MODE_LOST,
+                     .since = dtkv_view_since (view, request)};
     int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
     if (code == 0) {
         code = dtkv_scope_has_stamps (&self.scope) ? s_place_stamp (&self, request)
@@ -310,9 +324,10 @@ int dtkv_versions_diff (const dtkv_view_t *view, const dtkv_request_t *request, 
     return code;
 }
 
-bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *request,
+bool dtkv_versions_get_at (const dtkv_view_t *view, const dtkv_request_t *request,
                            dt_buffer_t *reply)
 {
+    const dtkv_tree_t *tree = view->tree;
     const uint64_t index = request->scan.index;
     dtkv_scope_t scope;
     if (index >= tree->migration->switch_index || index < tree->forgotten ||
@@ -323,9 +338,13 @@ bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *reques
         return false;
     }
     const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    const dtkv_since_t since = dtkv_view_since (view, request);
+    dtkv_state_t state = dtkv_state_at (tree, &scope, path, index);
+    if (s_is_hidden (tree->versions, &scope, state, &since)) {
+        return false;
+    }
     dt_buffer_t value = {0};
-    const dtkv_state_t state = dtkv_splices_resolve (
-        tree->versions, path, dtkv_state_at (tree, &scope, path, index), &value);
+    state = dtkv_splices_resolve (tree->versions, path, state, &value);
     if (state.kind == DTKV_STATE_KEY) {
         msgpack_write_array (reply, 2);
         msgpack_write_uint (reply, 0);

@@ -11,6 +11,8 @@ typedef struct {
     const dtkv_tree_t *tree;
     dtkv_scope_t scope;
     msgpack_slice_t top; // The request's path.
+    dtkv_since_t since;
+    bool is_cut; // The log ends at the reader's permission.
     dtkv_page_t page;
     uint64_t index;    // The log continues with the newest write up to this index; 0 at the end.
     uint64_t given;    // PROTOCOL_STAMP_GIVEN if that is a stamp; otherwise 0.
@@ -75,8 +77,9 @@ static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *cha
                    after.kind == DTKV_STATE_KEY
                        ? dtkv_state_at (self->tree, &self->scope, path, self->index)
                        : after);
-    const msgpack_slice_t source =
-        change ? dtkv_row_data (change, DTKV_CHANGE_WORDS) : (msgpack_slice_t){0};
+    const msgpack_slice_t source = change && after.kind != DTKV_STATE_ABSENT
+                                       ? dtkv_row_data (change, DTKV_CHANGE_WORDS)
+                                       : (msgpack_slice_t){0};
     msgpack_write_bin (out, source.bytes ? source.data : path.data, (uint32_t) source.bytes);
     if (self->given) {
         msgpack_write_uint (out, self->index | self->given);
@@ -95,7 +98,8 @@ static bool s_step (s_log_t *self)
     const dtkv_row_t *write = dtkv_rows_from (
         rows, dtkv_write_key (&self->key, &self->scope, self->index, (msgpack_slice_t){0}),
         DTKV_WRITE_SCOPE_BYTES);
-    const uint64_t index = write ? dtkv_versions_row_index (write) : 0;
+    self->is_cut = write && dtkv_write_is_hidden (write, &self->since);
+    const uint64_t index = write && !self->is_cut ? dtkv_versions_row_index (write) : 0;
     if (index != self->index) {
         self->index = index;
         dt_buffer_clear (&self->after);
@@ -148,8 +152,12 @@ static int s_place (s_log_t *self, const dtkv_view_t *view, const dtkv_request_t
 
 int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
+    if (request->versions.parts == PROTOCOL_PARTS_RENAMES) {
+        return dtkv_versions_list_renames (view, request, reply);
+    }
     s_log_t self = {.tree = view->tree,
                     .top = {request->path.data, request->path.bytes},
+                    .since = dtkv_view_since (view, request),
                     .index = request->versions.index ? request->versions.index : UINT64_MAX};
     int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
     const bool has_stamps = code == 0 && dtkv_scope_has_stamps (&self.scope);
@@ -176,6 +184,11 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
         dtkv_versions_refer (view->tree, &request->path, reply);
         msgpack_write_uint (reply, self.scope.lost_stamp);
         msgpack_write_uint (reply, self.scope.split_stamp);
+    }
+    if (self.is_cut) {
+        (void) dtkv_refuse (view->why, 0,
+                            "the changes from before you got your permission are not shown, "
+                            "because it was not granted --with-past");
     }
     dt_buffer_deinit (&self.after);
     dt_buffer_deinit (&self.key);

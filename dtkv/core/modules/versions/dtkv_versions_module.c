@@ -143,6 +143,7 @@ static int64_t s_load (const dtkv_loading_t *loading, const uint8_t *data, size_
         dtkv_rows_remove (rows, dtkv_order_at (&rows->order, (dtkv_position_t){0}));
         rows->digest = digest;
         dtkv_rows_deinit (&tree->versions->by_index);
+        dtkv_rows_deinit (&tree->versions->renames);
     }
     return taken;
 }

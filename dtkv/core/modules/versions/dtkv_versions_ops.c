@@ -34,6 +34,15 @@ int dtkv_versions_refuse (dt_buffer_t *why, int code, msgpack_slice_t path, cons
     return protocol_why_end (why, code);
 }
 
+// An index that the writer was told may be of another group, so a write with a stamp has only its time.
+bool dtkv_write_is_hidden (const dtkv_row_t *write, const dtkv_since_t *since)
+{
+    const uint64_t stamp = write ? dtkv_versions_row_index (write) : 0;
+    return dtkv_since_follows (
+        since, (dtkv_dated_t){stamp < PROTOCOL_STAMP_LEAST ? stamp : 0,
+                              write ? dtkv_row_word (write, DTKV_WRITE_WALL_MS) : 0});
+}
+
 static bool s_has_mounts (const dtkv_tree_t *tree, const dtkv_path_t *path)
 {
     return dtkv_mounts_below (&tree->mounts, path->data, path->bytes);

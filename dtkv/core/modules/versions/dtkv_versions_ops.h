@@ -9,6 +9,8 @@
 
 dtkv_decode_fn dtkv_versions_decode_cursor; // [ path, index ?, after ?, parts ? ]
 
+dtkv_read_fn dtkv_versions_list_renames; // versions_log with PROTOCOL_PARTS_RENAMES.
+
 // Refuse a removal whose versions are too much for one entry. See `admit_removal` in dtkv_hooks.h.
 int dtkv_versions_admit_removal (dtkv_context_t *context, const dtkv_path_t *path,
                                  const dtkv_node_t *node, const dtkv_range_span_t *span);
@@ -25,8 +27,11 @@ int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request
 
 // A move does not bring the history. So answer a get_at for an index from before the group's latest move
 // from the versions. False if they cannot tell: they have no metadata, and miss temporary keys.
-bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *request,
+bool dtkv_versions_get_at (const dtkv_view_t *view, const dtkv_request_t *request,
                            dt_buffer_t *reply);
+
+// Whether the write with this row, which may be NULL, came before the reader's permission.
+bool dtkv_write_is_hidden (const dtkv_row_t *write, const dtkv_since_t *since);
 
 // --- dtkv_versions_parts.c: subtrees in several groups (docs/design/sharding.md) ---
 

@@ -178,6 +178,7 @@ static void s_touch_span (const dtkv_tree_t *tree, const dtkv_directory_t *direc
 void dtkv_versions_discard (dtkv_versions_t *self)
 {
     dtkv_rows_deinit (&self->moves);
+    dtkv_rows_deinit (&self->departures);
     dtkv_rows_deinit (&self->touched);
     dtkv_rows_deinit (&self->gaps);
     self->visits = 0;
@@ -195,8 +196,19 @@ void dtkv_versions_listen (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
     }
 }
 
+void dtkv_versions_note_departure (dtkv_versions_t *self, const dtkv_path_t *from,
+                                   const dtkv_path_t *to)
+{
+    if (dtkv_versions_overlap (self, from) && self->tree->has_level_14) {
+        dtkv_rows_put (&self->departures, (msgpack_slice_t){from->data, from->bytes},
+                       (dtkv_row_value_t){.data = {to->data, to->bytes}});
+        self->visits++;
+    }
+}
+
 void dtkv_versions_note_move (dtkv_versions_t *self, const dtkv_path_t *from, const dtkv_path_t *to)
 {
+    dtkv_versions_note_departure (self, from, to);
     if (dtkv_versions_overlap (self, to)) {
         dtkv_rows_put (&self->moves, (msgpack_slice_t){to->data, to->bytes},
                        (dtkv_row_value_t){.data = {from->data, from->bytes}});
@@ -273,10 +285,9 @@ static void s_add_write (s_settling_t *self, dtkv_extent_t extent)
     dtkv_versions_schedule (versions, &self->scope);
 }
 
-// The path from which the entry has moved a node here, by itself or with a directory; or empty.
-static msgpack_slice_t s_source (s_settling_t *self, msgpack_slice_t path)
+// The other path of a node that the entry has moved, by itself or with a directory; or empty.
+static msgpack_slice_t s_source (s_settling_t *self, const dtkv_rows_t *moves, msgpack_slice_t path)
 {
-    const dtkv_rows_t *moves = &self->tree->versions->moves;
     dt_buffer_clear (&self->source);
     for (size_t end = moves->bytes > 0 ? path.bytes : 0; end > 0; end--) {
         const dtkv_row_t *move = end == path.bytes || path.data[end] == '.'
@@ -322,8 +333,8 @@ static bool s_add_version (s_settling_t *self, msgpack_slice_t path, dtkv_state_
     } else if (words[DTKV_VERSION_NUMBER] >= self->scope.count) {
         (void) dtkv_versions_trim_path (versions, &self->scope, path);
     }
-    const msgpack_slice_t source =
-        after.kind == DTKV_STATE_ABSENT ? (msgpack_slice_t){0} : s_source (self, path);
+    const msgpack_slice_t source = s_source (
+        self, after.kind == DTKV_STATE_ABSENT ? &versions->departures : &versions->moves, path);
     dtkv_scope_put (versions, &self->scope,
                     dtkv_write_key (&self->key, &self->scope, self->write.stamp, path),
                     (dtkv_row_value_t){change, DTKV_CHANGE_WORDS, source});

@@ -1,0 +1,215 @@
+#include "dtkv/service/tree/document_names.h"
+
+#include "dtkv/client/calls/client_diff.h"
+#include "dtkv/client/calls/client_send.h"
+#include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/dt_client_versions.h"
+#include "dtkv/client/wire/client_cursor.h"
+#include "dtkv/client/wire/client_paths.h"
+#include "dtkv/service/service_past.h"
+#include "dtkv/service/tree/document_types.h"
+#include "transport/protocol/protocol_stamp.h"
+
+// --- kept versions -------------------------------------------------------------------------------
+
+static int s_ask_kept (service_caller_t *caller, dt_bytes_t top, dt_versions_cursor_t cursor,
+                       dt_result_t **result_p)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    const client_element_t body[] = {
+        client_as_path (top), client_as_number (cursor.index),
+        client_nil_if (cursor.path.bytes == 0, client_as_bytes (cursor.path)),
+        client_as_number (PROTOCOL_PARTS_RENAMES)};
+    WAIT_FOR (caller->client, result_p, client_send, DT_OPERATION_VERSIONS_LOG, body, 4, &options);
+}
+
+// Visit the renames of one page, and add its mount points to a map.
+static int s_take_kept (const dt_result_t *page, dt_versions_cursor_t *next, json_t **tops,
+                        document_rename_fn *each, void *user)
+{
+    msgpack_cursor_t cursor = client_cursor_of (page);
+    const bool is_expected = client_cursor_enter (&cursor, 4) == 0;
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
+        const uint32_t more = client_cursor_enter (&cursor, 3);
+        document_rename_t rename = {.from = client_cursor_bytes (&cursor)};
+        rename.to = client_cursor_bytes (&cursor);
+        rename.is_there = msgpack_cursor_bool (&cursor);
+        client_cursor_skip (&cursor, more);
+        if (cursor.rc == 0 && !document_is_types (rename.from)) {
+            each (user, &rename);
+        }
+    }
+    next->index = msgpack_cursor_uint (&cursor);
+    next->path = client_cursor_bytes (&cursor);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
+        document_map_set (tops, client_cursor_bytes (&cursor), json_true ());
+    }
+    return is_expected && cursor.rc == 0 ? DT_SUCCESS : DT_MALFORMED;
+}
+
+// A map is iterated in the order of insertion, so a loop reaches the names that it adds.
+int document_names_each_kept (service_caller_t *caller, dt_bytes_t top, document_rename_fn *each,
+                              void *user)
+{
+    json_t *tops = nullptr;
+    dt_result_t *page = nullptr;
+    int code = DT_SUCCESS;
+    document_map_set (&tops, top, json_true ());
+    for (void *at = json_object_iter (tops); at && code == DT_SUCCESS;
+         at = caller->group ? nullptr : json_object_iter_next (tops, at)) {
+        dt_versions_cursor_t cursor = {};
+        do {
+            dt_result_t *previous = page; // The cursor points into it.
+            code = s_ask_kept (caller, document_map_name (at), cursor, &page);
+            dt_result_free (&previous);
+            code = code ? code : s_take_kept (page, &cursor, &tops, each, user);
+        } while (code == DT_SUCCESS && cursor.index != 0);
+    }
+    dt_result_free (&page);
+    json_decref (tops);
+    return code;
+}
+
+// --- the retained past ---------------------------------------------------------------------------
+
+static void s_add_rename (void *renames, const document_rename_t *rename)
+{
+    json_array_append_new (
+        renames, json_pack ("[o, o]", json_stringn_nocheck (rename->from.data, rename->from.bytes),
+                            json_stringn_nocheck (rename->to.bytes ? rename->to.data : "",
+                                                  rename->to.bytes)));
+}
+
+static void s_take_renames (void *renames, const dt_result_t *reply)
+{
+    dt_iterator_t items = {};
+    (void) dt_result_diff (reply, &items, nullptr);
+    for (dt_diff_item_t item; dt_diff_item_next (&items, &item);) {
+        if (!document_is_types (item.path)) {
+            s_add_rename (renames, &(document_rename_t){item.path, item.before.value, false});
+        }
+    }
+}
+
+// The highest directory above a path that the caller may read, or else the path.
+static dt_bytes_t s_readable_top (service_caller_t *caller, dt_bytes_t path)
+{
+    for (dt_bytes_t above = path; above.bytes > 0; path = above) {
+        above = document_directory (document_prefix (above));
+        const dt_call_options_t options = caller->options (caller, 0);
+        if (dt_client_get (caller->client, above, &options, NULL) == DT_DENIED) {
+            break;
+        }
+    }
+    return path;
+}
+
+// Append the old and the new name of each key that was renamed below `top` since a time, or else since the
+// earliest one. Returns a code of the client.
+static int s_list_renames (service_caller_t *caller, dt_bytes_t top, uint64_t time_ms,
+                           json_t *renames)
+{
+    const client_diff_hooks_t hooks = {.user = renames, .take_reply = s_take_renames};
+    dt_diff_range_t range = {.from_index = DT_AT_TIME (time_ms)};
+    dt_result_t *result = NULL;
+    int code;
+    for (bool more = true; more;) {
+        const dt_call_options_t options = caller->options (caller, DT_PREVIOUS | DT_NO_VALUES);
+        dt_result_t *previous = result;
+        code = client_diff (caller->client, top, &range, &options, &hooks, &result);
+        const uint64_t earliest_ms = service_past_earliest_ms (result);
+        more = earliest_ms > protocol_past_time_ms (range.from_index);
+        range = (dt_diff_range_t){.from_index = more ? DT_AT_TIME (earliest_ms) : range.from_index};
+        more |= code == DT_SUCCESS && dt_result_diff (result, &(dt_iterator_t){0}, &range.after) &&
+                range.after.bytes > 0;
+        dt_result_free (&previous);
+    }
+    dt_result_free (&result);
+    return code;
+}
+
+// A team's own past may reach further back than that of the directories above it.
+static int s_list_team_renames (service_caller_t *caller, dt_bytes_t path, json_t *renames)
+{
+    dt_bytes_t top = path;
+    uint64_t from_ms = 0;
+    for (uint64_t ms; path.bytes > 0 && service_past_of_team (caller, path, &ms) == DT_SUCCESS;
+         path = document_directory (document_prefix (path))) {
+        top = path;
+        from_ms = ms;
+    }
+    return from_ms ? s_list_renames (caller, top, from_ms, renames) : DT_SUCCESS;
+}
+
+// --- following them ------------------------------------------------------------------------------
+
+static dt_bytes_t s_name (const json_t *rename, size_t which)
+{
+    const json_t *name = json_array_get (rename, which);
+    return dt_bytes (json_string_value (name), json_string_length (name));
+}
+
+// If one end of a rename is `path`, or above or below it, set what that is called at the other end. `end` is 0
+// for the old name and 1 for the new one. The name is empty if the caller may not read it.
+static bool s_other_name (const json_t *rename, size_t end, dt_bytes_t path, dt_buffer_t *name)
+{
+    const dt_bytes_t own = s_name (rename, end), other = s_name (rename, 1 - end);
+    const bool is_inside = own.bytes > 0 && client_path_is_within (path, own);
+    dt_buffer_clear (name);
+    dt_buffer_append (name, other.data, other.bytes);
+    if (is_inside && other.bytes > 0) {
+        dt_buffer_append (name, (const char *) path.data + own.bytes, path.bytes - own.bytes);
+    }
+    return is_inside || (own.bytes > 0 && client_path_is_within (own, path));
+}
+
+static bool s_is_covered (const json_t *names, dt_bytes_t path)
+{
+    while (path.bytes > 0 && !document_map_get (names, path)) {
+        path = document_directory (document_prefix (path));
+    }
+    return path.bytes > 0;
+}
+
+// Follow renames in one direction. Those in a circle can make the names longer without end.
+static bool s_follow (const json_t *renames, size_t end, dt_bytes_t path, json_t **names)
+{
+    enum { NAMES_MAX = 1000 };
+    dt_buffer_t buffer = {};
+    bool is_whole = true;
+    document_map_set (names, path, json_true ());
+    for (void *at = json_object_iter (*names); at; at = json_object_iter_next (*names, at)) {
+        for (size_t i = 0; i < json_array_size (renames); i++) {
+            if (!s_other_name (json_array_get (renames, i), end, document_map_name (at), &buffer)) {
+                continue;
+            }
+            const dt_bytes_t name = dt_bytes (buffer.data, buffer.bytes);
+            if (s_is_covered (*names, name)) {
+                continue;
+            }
+            if (name.bytes > 0 && json_object_size (*names) <= NAMES_MAX) {
+                document_map_set (names, name, json_true ());
+            } else {
+                is_whole = false;
+            }
+        }
+    }
+    dt_buffer_deinit (&buffer);
+    (void) json_object_deln (*names, path.data, path.bytes);
+    return is_whole;
+}
+
+bool document_names_find (service_caller_t *caller, dt_bytes_t path, json_t **names)
+{
+    const dt_bytes_t top = s_readable_top (caller, path);
+    json_t *renames = json_array (), *later = nullptr;
+    bool is_whole = s_list_renames (caller, top, 1, renames) == DT_SUCCESS;
+    is_whole &= s_list_team_renames (caller, path, renames) == DT_SUCCESS;
+    is_whole &= document_names_each_kept (caller, top, s_add_rename, renames) == DT_SUCCESS;
+    is_whole &= s_follow (renames, 1, path, names);
+    is_whole &= s_follow (renames, 0, path, &later);
+    (void) json_object_update (*names, later);
+    json_decref (later);
+    json_decref (renames);
+    return is_whole;
+}

@@ -1,0 +1,27 @@
+// document_names - the other names that a key has had, as far as the past and the kept versions know them.
+
+#ifndef DOCUMENT_NAMES_H
+#define DOCUMENT_NAMES_H
+
+#include <jansson.h>
+
+#include "dtkv/service/service_caller.h"
+
+typedef struct {
+    dt_bytes_t from;
+    dt_bytes_t to; // Empty if the caller may not read it.
+    bool is_there; // The group that had `from` has `to` now.
+} document_rename_t;
+
+typedef void (document_rename_fn) (void *user, const document_rename_t *rename);
+
+// Visit the kept renames from or to a path at or below `top`, in all groups. Some may come twice. Returns a code
+// of the client, and reports nothing.
+int document_names_each_kept (service_caller_t *caller, dt_bytes_t top, document_rename_fn *each,
+                              void *user);
+
+// Fill a map, which the caller frees, with the paths from which keys came to this one or below it, and those
+// to which they went. False if there may be others, which the nodes cannot tell. This reports nothing.
+bool document_names_find (service_caller_t *caller, dt_bytes_t path, json_t **names);
+
+#endif // DOCUMENT_NAMES_H
