@@ -36,7 +36,8 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
         return 0;
     }
     size_t chunk = (size_t) data[0] + 1;
-    dtkv_store_options_t options = {.limits = limits, .hash_seed = 4711};
+    dtkv_teams_budget_t budget = {.age_ms = 1000};
+    dtkv_store_options_t options = {.limits = limits, .hash_seed = 4711, .teams_budget = &budget};
     dtkv_restore_t *restore = dtkv_restore_new (&options);
     bool mend = data[1] & 1;
     (void) kv_readers_compare (data + 2, bytes - 2, chunk, mend);

@@ -28,8 +28,9 @@ int kv_readers_check (const dt_buffer_t *stream)
 
 int kv_readers_compare (const uint8_t *data, size_t bytes, size_t chunk, bool mends_digest)
 {
-    dtkv_restore_t *loading =
-        dtkv_restore_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
+    dtkv_teams_budget_t budget = {.age_ms = 1000};
+    dtkv_restore_t *loading = dtkv_restore_new (
+        &(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .teams_budget = &budget});
     dtkv_restore_t *checking = dtkv_restore_new_checking (1);
     // The end's first byte completes the last topic, which counts in the digest.
     const size_t end = mends_digest && bytes > DTKV_END_BYTES ? bytes - DTKV_END_BYTES + 1 : bytes;

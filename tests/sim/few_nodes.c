@@ -113,6 +113,7 @@ void few_nodes_start (few_nodes_t *self, uint32_t id)
                        .snapshot_after_bytes = 64 * 1024,
                        .in_flight_max = 1000,
                        .store = {.limits = DTKV_LIMITS_DEFAULT,
+                                 .teams_budget = node->teams.age_ms ? &node->teams : NULL,
                                  .history_bytes_max = node->history_bytes_max,
                                  .history_saved_above = node->history_bytes_max / 2},
                        .election_timeout_ms = ELECTION_MS,

@@ -26,6 +26,7 @@ typedef struct {
     uint64_t reserve_bytes;     // Likewise. The disk's reserve. 0 means none.
     uint64_t past_age_ms;       // Likewise. See sim_node_options_t,
     uint64_t past_bytes_max;    // also for this.
+    dtkv_teams_budget_t teams;  // Likewise. Teams have pasts of their own unless its age is 0.
     uint32_t sleep_after_ms;    // Likewise. For idle groups. 0 means never.
     bool has_cluster_actor;     // Likewise. It then also counts quotas across groups, as dtd does,
                                 // and the test cannot make node calls.

@@ -335,10 +335,8 @@ static void s_step (int faults)
     }
 }
 
-START_TEST (any_moment_is_answered_exactly_under_crashes_moves_and_clock_jumps)
+static void s_ask_under_faults (int faults)
 {
-    const int faults = _i % 4;
-    s_setup ((uint64_t) _i + 1, (few_node_t){.past_age_ms = 24 * HOUR_MS});
     int asked = 0, answered = 0;
     for (int step = 0; step < STEPS; step++) {
         s_step (faults);
@@ -361,6 +359,34 @@ START_TEST (any_moment_is_answered_exactly_under_crashes_moves_and_clock_jumps)
     }
     ck_assert_int_gt (answered, asked / 4); // Writes around a setback cannot be placed.
     ck_assert (!few_nodes_logged (&s_world, "a replay of the past has not led"));
+}
+
+START_TEST (any_moment_is_answered_exactly_under_crashes_moves_and_clock_jumps)
+{
+    s_setup ((uint64_t) _i + 1, (few_node_t){.past_age_ms = 24 * HOUR_MS});
+    s_ask_under_faults (_i % 4);
+}
+END_TEST
+
+static void s_put_rule (uint32_t group, const char *path, const char *lines)
+{
+    dt_buffer_t body = s_body (3, path);
+    msgpack_write_text (&body, lines);
+    msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
+    ck_assert_msg (s_ask (group, PROTOCOL_PUT, body) == 0, "%s", s_world.text);
+}
+
+// The nodes retain no log, so only the team's own history can answer.
+START_TEST (a_team_has_every_moment_although_its_group_has_none)
+{
+    s_setup ((uint64_t) _i + 1, (few_node_t){.teams = {.age_ms = 24 * HOUR_MS}});
+    for (uint32_t group = 1; group <= FEW_GUEST; group += FEW_GUEST - 1) {
+        s_put_rule (group, "@access.who.anyone", "admin .\noperate");
+        s_put_rule (group, "@access.who.shop", "all shop\ncreate shop");
+    }
+    s_write (0, false);
+    s_states[0] = s_states[--s_count];
+    s_ask_under_faults (_i % 4);
 }
 END_TEST
 
@@ -729,6 +755,8 @@ int main (void)
     tcase_add_checked_fixture (tcase, NULL, s_teardown);
     tcase_add_loop_test (tcase, any_moment_is_answered_exactly_under_crashes_moves_and_clock_jumps,
                          0, seeds ? (int) strtol (seeds, NULL, 10) : 32);
+    tcase_add_loop_test (tcase, a_team_has_every_moment_although_its_group_has_none, 0,
+                         seeds ? (int) strtol (seeds, NULL, 10) : 12);
     tcase_add_test (tcase, the_past_of_all_groups_stays_within_its_space);
     tcase_add_test (tcase, the_past_of_a_quiet_group_goes_when_it_is_too_old);
     tcase_add_test (tcase, a_time_before_the_group_began_or_in_the_future_is_refused);

@@ -8,6 +8,7 @@
 #include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/service_past.h"
 #include "dtkv/service/tree/document_types.h"
+#include "transport/protocol/protocol_past.h"
 #include "transport/protocol/protocol_stamp.h"
 
 // --- kept versions -------------------------------------------------------------------------------
