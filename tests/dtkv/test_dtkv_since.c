@@ -144,7 +144,8 @@ END_TEST
 START_TEST (a_permission_from_before_the_level_has_no_limit)
 {
     permit_ask_as (DTKV_ACCESS_LOCAL);
-    dtkv_store_agree (permit_kv.store, &(dtkv_agreed_t){.has_level_11 = true, .has_level_13 = true});
+    dtkv_store_agree (permit_kv.store,
+                      &(dtkv_agreed_t){.has_level_11 = true, .has_level_13 = true});
     s_grant ("read vault");
     dtkv_store_agree (permit_kv.store, &AGREED);
     s_grant ("read vault\nread app");

@@ -368,22 +368,16 @@ START_TEST (any_moment_is_answered_exactly_under_crashes_moves_and_clock_jumps)
 }
 END_TEST
 
-static void s_put_rule (uint32_t group, const char *path, const char *lines)
-{
-    dt_buffer_t body = s_body (3, path);
-    msgpack_write_text (&body, lines);
-    msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
-    ck_assert_msg (s_ask (group, PROTOCOL_PUT, body) == 0, "%s", s_world.text);
-}
-
 // The nodes retain no log, so only the team's own history can answer.
 START_TEST (a_team_has_every_moment_although_its_group_has_none)
 {
     s_setup ((uint64_t) _i + 1, (few_node_t){.teams = {.age_ms = 24 * HOUR_MS}});
-    for (uint32_t group = 1; group <= FEW_GUEST; group += FEW_GUEST - 1) {
-        s_put_rule (group, "@access.who.anyone", "admin .\noperate");
-        s_put_rule (group, "@access.who.shop", "all shop\ncreate shop");
-    }
+    s_world.who = DTKV_ACCESS_LOCAL;
+    dt_buffer_t rule = s_body (3, "@access.who.shop");
+    msgpack_write_text (&rule, "all shop\ncreate shop");
+    msgpack_write_uint (&rule, PROTOCOL_FLAG_PARENTS);
+    ck_assert_uint_eq (s_ask (1, PROTOCOL_PUT, rule), 0);
+    few_nodes_pass (&s_world, 2000);
     s_write (0, false);
     s_states[0] = s_states[--s_count];
     s_ask_under_faults (_i % 4);
