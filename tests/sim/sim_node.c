@@ -236,9 +236,20 @@ static uint64_t s_earliest_ms (const dt_machine_t *live, raft_past_start_t oldes
     return oldest.wall_ms;
 }
 
+// The checks of a saved history expect all of it after a restart.
+static bool s_has_revisions (const dt_machine_t *live)
+{
+    (void) live;
+    return true;
+}
+
 // A machine behind a `wrap` cannot be replayed, but its node can keep the files.
 static const raft_past_ops_t s_unread_past = {
-    .has_past = s_restores_aside, .wants_replay = s_wants_no_replay, .earliest_ms = s_earliest_ms};
+    .has_past = s_restores_aside,
+    .has_revisions = s_has_revisions,
+    .wants_replay = s_wants_no_replay,
+    .earliest_ms = s_earliest_ms,
+};
 
 static raft_machine_talk_t s_talk (const sim_node_t *self)
 {
