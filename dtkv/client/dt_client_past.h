@@ -56,7 +56,8 @@ typedef struct {
 } dt_diff_item_t;
 
 // What became of each node at and below a path, in path order. DT_META and DT_KEYS_ONLY (nodes come
-// without values) are allowed. What was created and removed in between is left out.
+// without values) are allowed. A node that is the same at both ends is left out, whatever was
+// written in between. With DT_META it is listed if it exists, because its metadata differs.
 //
 // dt_client_diff also covers mounted subtrees and moves. It fails if the past
 // of one subtree is not known. dt_client_diff_async covers one group, and needs its own cursors.

@@ -91,7 +91,8 @@ DT_PUBLIC bool dt_version_next (dt_iterator_t *iterator, dt_version_t *version);
 // The ends of the range are indexes or DT_AT_TIME. Read the page with dt_result_versions_log. It has the
 // newest writes; for older ones, pass its next.index as range->to_index, until that is 0. A page may exceed
 // range->items_max, because it has all writes of its oldest millisecond. DT_KEYS_ONLY is allowed.
-// A change whose two states are unknown stands for older ones of a path that has too many.
+// A change whose two states are unknown stands for older ones of a path that has too many. A write
+// across groups has one index and time. moved_from is "." if the caller may not read that path.
 DT_PUBLIC int dt_client_past_log (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,
                                   const dt_call_options_t *options, dt_result_t **result_p);
 

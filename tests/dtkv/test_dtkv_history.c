@@ -453,7 +453,10 @@ START_TEST (what_began_before_the_history_is_never_told_in_part)
     ck_assert_int_eq (s_diff ("", floor, floor - 1, 0, NULL), DTKV_COMPACTED);
     ck_assert_int_eq (s_get_at ("a", floor, 0), DTKV_SUCCESS);
     ck_assert_int_eq (s_diff ("", floor, floor + 1, 0, NULL), DTKV_SUCCESS);
-    ck_assert_str_eq (kv_reply (&s_kv), "[[[3 \"a\" [0 \"b\"] [0 \"b\"]]] nil]");
+    ck_assert_str_eq (kv_reply (&s_kv), "[[] nil]"); // It has got the same value again.
+    kv_put (&s_kv, "a", "c", 0);
+    ck_assert_int_eq (s_diff ("", history->floor, 0, 0, NULL), DTKV_SUCCESS);
+    ck_assert_str_eq (kv_reply (&s_kv), "[[[3 \"a\" [0 \"b\"] [0 \"c\"]]] nil]");
 }
 END_TEST
 

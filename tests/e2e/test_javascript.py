@@ -323,11 +323,14 @@ def test_a_count_and_a_diff_cover_a_subtree_that_has_moved(workspace: lib.Worksp
     node = workspace.node(groups="1,2,3")
     node.ctl("put", "-p", "app.web.port", "80")
     node.ctl("move-subtree", "app.web", "--to", "3")
-    index = node.ctl("put", "-p", "app.db.host", "a", "-o", "json").record()["index"]
+    node.ctl("put", "-p", "app.db.back", "same")
+    index = node.ctl("put", "app.db.host", "a", "-o", "json").record()["index"]
+    node.ctl("put", "app.db.back", "other")
     node.ctl("put", "app.db.host", "b")
     node.ctl("put", "app.db.gone", "1")
     node.ctl("move-subtree", "app.db", "--to", "2")
     node.ctl("rm", "app.db.gone")
+    node.ctl("put", "app.db.back", "same")
     for key, value in ("app.db.host", "c"), ("app.db-name", "shop"), ("app.web.port", "81"):
         node.ctl("put", key, value)
     program = f"""
@@ -339,7 +342,7 @@ def test_a_count_and_a_diff_cover_a_subtree_that_has_moved(workspace: lib.Worksp
     """
     check_equal(
         lib.run(["node", "--input-type=module", "-e", program, node.endpoint]).lines,
-        ["5", "changed,app.db.host,a,c", "created,app.db-name,,shop", "changed,app.web.port,80,81"],
+        ["6", "changed,app.db.host,a,c", "created,app.db-name,,shop", "changed,app.web.port,80,81"],
     )
 
 

@@ -36,7 +36,8 @@ static inline bool protocol_past_is_marked (uint64_t index)
 // With the flag PREVIOUS and without NO_VALUES, a diff with a marked first index lists each write.
 // Its items have the form of versions_log's, in the order of their paths, and the oldest first for each path.
 // With KEYS_ONLY, the values are empty. If a path's writes are too many for a page, the oldest ones are left
-// out, and an item whose two states are unknown stands in their place.
+// out, and an item whose two states are unknown stands in their place. If a write spans groups, three more
+// numbers follow: the index of its decision, the group that made it, and the time of this group's vote, or 0.
 static inline bool protocol_past_lists_writes (uint32_t flags)
 {
     return (flags & (PROTOCOL_FLAG_PREVIOUS | PROTOCOL_FLAG_NO_VALUES)) == PROTOCOL_FLAG_PREVIOUS;

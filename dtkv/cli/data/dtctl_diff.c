@@ -118,8 +118,8 @@ const dtctl_command_t dtctl_command_diff = {
     DTCTL_MOMENT_HELP
     "\n"
     "Prints one line per key or directory that differs: + (created), - (removed) or ~ (changed), the\n"
-    "path, and the old and new values. The path of a directory ends with a dot. A key that was\n"
-    "created and removed again in between is not shown.\n"
+    "path, and the old and new values. The path of a directory ends with a dot. A key that is\n"
+    "the same at both moments is not shown, whatever was written in between.\n"
     "Mounted subtrees are included. If one has to be left out, a note says why and the exit code is 1.\n"
     "\n"
     "With --file, diff shows what apply --prune would change, and exits with 4 if anything differs.\n"

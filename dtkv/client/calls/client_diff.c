@@ -34,6 +34,7 @@ typedef struct {
     dt_bytes_t path;
     msgpack_slice_t before, after; // Encoded nodes.
     uint64_t first, last;          // They order the changes of this path in different parts.
+    dt_bytes_t hashes[2];          // Of the two values, if the nodes lack them; or no bytes.
 } s_item_t;
 
 typedef struct {
@@ -99,7 +100,10 @@ static bool s_read_item (msgpack_cursor_t *cursor, s_item_t *item)
     item->after = msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX);
     item->first = msgpack_cursor_uint (cursor);
     item->last = msgpack_cursor_uint (cursor);
-    client_cursor_skip (cursor, more);
+    for (size_t i = 0; i < 2; i++) {
+        item->hashes[i] = more >= 2 ? client_cursor_bytes (cursor) : dt_text ("");
+    }
+    client_cursor_skip (cursor, more >= 2 ? more - 2 : more);
     return cursor->rc == 0;
 }
 
@@ -113,7 +117,7 @@ static int64_t s_flags (msgpack_slice_t encoded)
 
 static void s_write_item (dt_buffer_t *out, const s_item_t *item)
 {
-    msgpack_write_array (out, 6);
+    msgpack_write_array (out, 8);
     msgpack_write_uint (out, s_flags (item->before) < 0  ? DT_DIFF_CREATED
                              : s_flags (item->after) < 0 ? DT_DIFF_REMOVED
                                                          : DT_DIFF_CHANGED);
@@ -122,13 +126,17 @@ static void s_write_item (dt_buffer_t *out, const s_item_t *item)
     dt_buffer_append (out, item->after.data, item->after.bytes);
     msgpack_write_uint (out, item->first);
     msgpack_write_uint (out, item->last);
+    for (size_t i = 0; i < 2; i++) {
+        msgpack_write_bin (out, item->hashes[i].data, (uint32_t) item->hashes[i].bytes);
+    }
 }
 
 static s_item_t s_join (s_item_t one, s_item_t other)
 {
     const s_item_t early = one.first <= other.first ? one : other;
     const s_item_t late = one.last >= other.last ? one : other;
-    return (s_item_t){one.path, early.before, late.after, early.first, late.last};
+    return (s_item_t){one.path,    early.before, late.after,
+                      early.first, late.last,    {early.hashes[0], late.hashes[1]}};
 }
 
 // Merge a run of items into the page. False if it is malformed.
@@ -193,6 +201,25 @@ static bool s_was_mounted (const s_diff_t *self, dt_bytes_t path)
     return false;
 }
 
+// A part lists each path that was written, because the path may have changed in another part too.
+static bool s_is_same (const s_diff_t *self, const s_item_t *item)
+{
+    const int64_t flags = s_flags (item->before);
+    if (flags != s_flags (item->after)) {
+        return false;
+    }
+    if (flags < 0 || (flags == DT_NODE_DIRECTORY && s_was_mounted (self, item->path))) {
+        return true;
+    }
+    const bool has_values = !(self->options.flags & DT_KEYS_ONLY);
+    const dt_bytes_t before =
+        has_values ? dt_bytes (item->before.data, item->before.bytes) : item->hashes[0];
+    const dt_bytes_t after =
+        has_values ? dt_bytes (item->after.data, item->after.bytes) : item->hashes[1];
+    return !(self->options.flags & DT_META) && before.bytes > 0 && before.bytes == after.bytes &&
+           memcmp (before.data, after.data, before.bytes) == 0;
+}
+
 // The reply that one group would have given. `first` is that of the first part.
 static dt_result_t *s_finish (const s_diff_t *self, const dt_result_t *first)
 {
@@ -200,11 +227,7 @@ static dt_result_t *s_finish (const s_diff_t *self, const dt_result_t *first)
     uint32_t count = 0;
     msgpack_cursor_t cursor = s_open (s_view (&self->items));
     for (s_item_t item; s_read_item (&cursor, &item);) {
-        const int64_t flags = s_flags (item.before);
-        const bool is_same =
-            flags == s_flags (item.after) &&
-            (flags < 0 || (flags == DT_NODE_DIRECTORY && s_was_mounted (self, item.path)));
-        if (!is_same && !s_is_left_out (self, item.path)) {
+        if (!s_is_same (self, &item) && !s_is_left_out (self, item.path)) {
             s_write_item (&items, &item);
             count++;
         }
@@ -238,8 +261,7 @@ static int s_send_once (s_diff_t *self, const s_part_t *part, uint64_t margin_ms
     const client_element_t body[] = {
         client_as_path (part->path),
         client_as_number (is_first ? self->range.from_index : 0),
-        client_as_number (is_first ? client_past_end (self->range.from_index, self->range.to_index)
-                                   : 0),
+        client_as_number (is_first ? self->range.to_index : 0),
         client_as_number (self->options.flags),
         client_as_number (self->range.items_max),
         client_nil_if (self->range.after.bytes == 0, client_as_bytes (self->range.after)),

@@ -121,7 +121,8 @@ static dt_result_t *s_get_before_move (dt_client_t *self, dt_bytes_t path, uint6
     dt_result_t *present = NULL, *diff = NULL, *found = NULL;
     options.flags = flags | DT_META;
     const int code = dt_client_get (self, path, &options, &present);
-    options.flags = (flags & DT_META) | (flags & DT_NO_VALUES ? DT_KEYS_ONLY : 0);
+    // With metadata, the diff also shows a key that was changed and changed back.
+    options.flags = DT_META | (flags & DT_NO_VALUES ? DT_KEYS_ONLY : 0);
     const dt_diff_range_t range = {.from_index = index, .items_max = 1};
     if (dt_client_diff (self, path, &range, &options, &diff) == DT_SUCCESS) {
         found = s_before_change (diff, path);

@@ -12,13 +12,6 @@ static inline uint64_t client_past_mark (uint64_t index)
     return index < PROTOCOL_PAST_INDEX ? index | PROTOCOL_PAST_INDEX : index;
 }
 
-// The end of a diff as it is sent. If the start is marked, so is the present: a node of 0.6.0 refuses
-// that, but would answer that nothing has changed since a start in its future.
-static inline uint64_t client_past_end (uint64_t from_index, uint64_t to_index)
-{
-    return to_index == 0 && protocol_past_is_marked (from_index) ? PROTOCOL_PAST_INDEX : to_index;
-}
-
 // Wait so long for a replay, whatever a call's timeout is; 0 undoes that. `notice` may be NULL, and is called
 // when a wait begins. No other thread may be using the client.
 void client_past_set_patience (dt_client_t *self, uint32_t patience_ms, void (*notice) (void));

@@ -9,7 +9,7 @@
 // Whether a request is for such a diff. Only a store with a focus can answer it.
 bool dtkv_diff_lists_writes (const dtkv_request_t *request);
 
-// Append the items for the changes of one path, and return their number. Mount points have none.
+// Append an item for each write to one path, and return their number. Mount points have none.
 uint32_t dtkv_diff_write_each (const dtkv_view_t *view, const dtkv_request_t *request,
                                dtkv_changes_t changes, dt_buffer_t *out);
 

@@ -3,6 +3,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_diff_marks.h"
 #include "dtkv/core/ops/dtkv_diff_part.h"
+#include "dtkv/core/ops/dtkv_diff_same.h"
 #include "dtkv/core/ops/dtkv_diff_writes.h"
 #include "raft/session/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_erasures.h"
@@ -116,7 +117,8 @@ static void s_write_change (dt_buffer_t *out, const dtkv_event_t *first, const d
 {
     bool values = !(flags & PROTOCOL_FLAG_KEYS_ONLY);
     bool meta = flags & PROTOCOL_FLAG_META;
-    msgpack_write_array (out, part ? 6 : 4);
+    const bool hashes = part && !values && !meta;
+    msgpack_write_array (out, hashes ? 8 : part ? 6 : 4);
     msgpack_write_uint (out, !first->before_bytes ? DTKV_DIFF_CREATED
                              : !last->after_bytes ? DTKV_DIFF_REMOVED
                                                   : DTKV_DIFF_CHANGED);
@@ -126,6 +128,9 @@ static void s_write_change (dt_buffer_t *out, const dtkv_event_t *first, const d
     if (part) {
         msgpack_write_uint (out, dtkv_diff_part_order (part, first));
         msgpack_write_uint (out, dtkv_diff_part_order (part, last));
+    }
+    if (hashes) {
+        dtkv_diff_write_hashes (out, first, last);
     }
 }
 
@@ -163,12 +168,12 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
             own.end = ++changes.rest.at;
             next = s_peek (&changes, view->tree->pacer);
         } while (next && s_is_at (next, dtkv_event_path (first)));
-        raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS);
+        raft_pacer_charge (view->tree->pacer, dtkv_cost_of_item (last->after_bytes));
         if (request->flags == ONLY_MARKS) {
             count += dtkv_diff_write_marks (view, request, own, &items);
         } else if (dtkv_diff_lists_writes (request)) {
             count += dtkv_diff_write_each (view, request, own, &items);
-        } else if (first->before_bytes || last->after_bytes || is_merged) {
+        } else if (is_merged || !dtkv_diff_is_same (first, last, request->flags)) {
             s_write_change (&items, first, last, request->flags, is_merged ? part : NULL);
             count++;
         }

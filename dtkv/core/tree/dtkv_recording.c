@@ -309,7 +309,7 @@ void dtkv_recording_note_rename (dtkv_tree_t *tree, uint64_t index, const dtkv_p
                                 (msgpack_slice_t){to->data, to->bytes});
     }
     dtkv_history_t *history = tree->history;
-    if (s_records (tree, from->data, from->bytes)) {
+    if (s_records (tree, from->data, from->bytes) || s_records (tree, to->data, to->bytes)) {
         dtkv_renames_add (&history->renames,
                           (dtkv_renames_event_t){index, history->next, {from->data, from->bytes}},
                           (msgpack_slice_t){to->data, to->bytes}, history->first);

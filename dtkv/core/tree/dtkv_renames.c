@@ -86,18 +86,35 @@ void dtkv_renames_add (dtkv_renames_t *self, dtkv_renames_event_t from, msgpack_
     dt_buffer_append (&self->rows, (const void *) &row, sizeof (s_row_t *));
 }
 
-bool dtkv_renames_find (const dtkv_renames_t *self, dtkv_renames_event_t removal, dt_buffer_t *to)
+// Give an event's path its name at the other end of the last rename before it.
+static bool s_translate (const dtkv_renames_t *self, dtkv_renames_event_t event, bool is_creation,
+                         dt_buffer_t *other)
 {
     size_t count;
     s_row_t *const *rows = s_rows (self, &count);
-    const size_t end = s_count_before (self, removal.position + 1);
+    const size_t end = s_count_before (self, event.position + 1);
     const s_row_t *row = end > 0 ? rows[end - 1] : NULL;
-    if (!row || row->index != removal.index ||
-        !dtkv_path_is_below (removal.path.data, removal.path.bytes, row->paths, row->from_bytes)) {
+    if (!row || row->index != event.index) {
         return false;
     }
-    dtkv_buffer_set (to, row->paths + row->from_bytes, row->to_bytes);
-    dt_buffer_append (to, removal.path.data + row->from_bytes,
-                      removal.path.bytes - row->from_bytes);
+    const msgpack_slice_t ends[] = {{row->paths, row->from_bytes},
+                                    {row->paths + row->from_bytes, row->to_bytes}};
+    const msgpack_slice_t own = ends[is_creation];
+    if (!dtkv_path_is_below (event.path.data, event.path.bytes, own.data, own.bytes)) {
+        return false;
+    }
+    dtkv_buffer_set (other, ends[!is_creation].data, ends[!is_creation].bytes);
+    dt_buffer_append (other, event.path.data + own.bytes, event.path.bytes - own.bytes);
     return true;
+}
+
+bool dtkv_renames_find (const dtkv_renames_t *self, dtkv_renames_event_t removal, dt_buffer_t *to)
+{
+    return s_translate (self, removal, false, to);
+}
+
+bool dtkv_renames_find_source (const dtkv_renames_t *self, dtkv_renames_event_t creation,
+                               dt_buffer_t *from)
+{
+    return s_translate (self, creation, true, from);
 }

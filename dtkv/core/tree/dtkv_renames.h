@@ -35,4 +35,8 @@ void dtkv_renames_at (const dtkv_renames_t *self, dtkv_renames_event_t event,
 // If a removal was a rename, replace the content of `to` by the new path, and return true.
 bool dtkv_renames_find (const dtkv_renames_t *self, dtkv_renames_event_t removal, dt_buffer_t *to);
 
+// Likewise: if a creation was a rename, replace the content of `from` by the old path.
+bool dtkv_renames_find_source (const dtkv_renames_t *self, dtkv_renames_event_t creation,
+                               dt_buffer_t *from);
+
 #endif // DTKV_RENAMES_H

@@ -213,7 +213,7 @@ static int s_await_move (s_work_t *self)
 static int s_check_history (s_work_t *self)
 {
     dt_call_options_t options = self->options;
-    options.flags = DT_KEYS_ONLY;
+    options.flags = DT_KEYS_ONLY | DT_META; // A write counts even if it has kept the value.
     dt_buffer_t cursor = {0};
     int code;
     do {

@@ -45,12 +45,13 @@ const sortKey = (path) =>
   );
 
 /**
- * A mount replaces a directory by one in another group, which is not a change.
+ * A part lists each path that was written, and a mount replaces a directory by one in another group. Nodes without
+ * values come with hashes.
  * @param {any[]} item @param {Set<string>} mounted the sort keys of the paths that were mounted
  */
-const isSame = ([, path, before, now], mounted) =>
-  before?.[0] === now?.[0] &&
-  (!before || (before[0] === protocol.NODE_DIRECTORY && mounted.has(sortKey(path))));
+const isSame = ([, path, before, now, , , beforeHash, nowHash], mounted) =>
+  (isDeepStrictEqual(before, now) && isDeepStrictEqual(beforeHash, nowHash)) ||
+  (before?.[0] === protocol.NODE_DIRECTORY && before[0] === now?.[0] && mounted.has(sortKey(path)));
 
 /** The history of a group goes with it. @param {any} error @returns {never} */
 function unlessGone(error) {
@@ -103,7 +104,7 @@ async function merged(ask, start) {
       const known = items.get(key) ?? item;
       const [early, late] = [item[4] < known[4] ? item : known, item[5] > known[5] ? item : known];
       const kind = !early[2] ? CREATED : !late[3] ? REMOVED : CHANGED;
-      items.set(key, [kind, item[1], early[2], late[3], early[4], late[5]]);
+      items.set(key, [kind, item[1], early[2], late[3], early[4], late[5], early[6], late[7]]);
     }
   }
   return [...items]

@@ -348,10 +348,7 @@ export class Store extends WithMethods {
       return pages[0] && pages.flatMap((page) => page?.listed ?? []);
     };
     const since = /** @type {Date} */ (options.at);
-    const ask = this.#diffing(plain, (own, after) => {
-      const operation = op.diff(path, since, 0, own, after);
-      return { ...operation, body: operation.body.with(3, protocol.META) };
-    });
+    const ask = this.#diffingWrites(path, since, plain);
     const children = await childrenBeforeMove(op.text(path), list, ask);
     if (!children) throw error;
     const [, from, to, flags] = /** @type {any[]} */ (body);
@@ -536,6 +533,17 @@ export class Store extends WithMethods {
       this.#run((own) => diffPart(make(own, after), part), [part.path ? there : options], 0);
   }
 
+  /**
+   * The same up to the present, with metadata. So it also shows a key that was changed and changed back.
+   * @param {any} path @param {number | Date} since @param {any} options
+   */
+  #diffingWrites(path, since, options) {
+    return this.#diffing(options, (own, after) => {
+      const operation = op.diff(path, since, 0, own, after);
+      return { ...operation, body: operation.body.with(3, protocol.META) };
+    });
+  }
+
   /** @type {Interface<any>['diff']} */
   async *diff(path, from, to) {
     const options = optionsAt(arguments, 3);
@@ -564,7 +572,7 @@ export class Store extends WithMethods {
       if (!(error instanceof DongtingError) || error.reason !== BEFORE_MOVE) throw error;
       const options = optionsAt(arguments, 2);
       const present = await this.stat(path, options);
-      const ask = this.#diffing(options, (own, after) => op.diff(path, index, 0, own, after));
+      const ask = this.#diffingWrites(path, index, options);
       for await (const [first] of diffPages(ask)) {
         if (first?.path === op.text(path)) return first.before;
         break;

@@ -11,6 +11,7 @@
 #include "dtkv/core/modules/cross/dtkv_return.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_types.h"
+#include "dtkv/core/tree/dtkv_recording.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "raft/session/dtkv_cost.h"
 #include "transport/protocol/protocol_types.h"
@@ -188,6 +189,10 @@ static int s_arrive (dtkv_context_t *context, const dtkv_request_t *request)
     int code = request->piece.cargo.bytes == 0 ? DTKV_NOT_FOUND
                                                : dtkv_move_judge_target (context, &request->to);
     code = code ? code : s_find_refusal (cargo);
+    if (code == 0) {
+        dtkv_recording_note_rename (context->tree, context->change.index, &request->path,
+                                    &request->to);
+    }
     uint32_t type = 0;
     while (code == 0 && msgpack_cursor_left (&cargo) > 0) {
         const s_key_t key = s_read_key (&cargo);
