@@ -209,7 +209,17 @@ def test_undo(workspace):
         node(page)
         page.shell("dtctl put -p shop.db.host db1")
         then = page.shell("sleep 0.01; date -u +%FT%T.%3NZ; sleep 0.01")
-        page.left = [(command.replace("14:02", then), shown) for command, shown in page.left]
+        page.shell("dtctl rm shop.db.host")
+        ended = page.shell("sleep 0.01; date -u +%FT%T.%3NZ; sleep 0.01")
+        page.left = [
+            (command.replace("14:02", then).replace("14:05", ended), shown)
+            for command, shown in page.left
+        ]
+        page.shell("dtctl put shop.later work")
+        page.run("--undo --to")
+        page.placeholders = {"812": index_in(page.shell("dtctl put shop.db.host db2"))}
+        page.run("812 --undo")
+        lib.check_equal(page.shell("dtctl get shop.db.host; dtctl get shop.later"), "db1work")
         for way_back in "bad deploy", "--in-parts":
             page.shell("dtctl put shop.db.host db2")
             page.run(way_back)

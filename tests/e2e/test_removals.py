@@ -23,13 +23,14 @@ def test_a_removal_is_found_from_above_and_from_below(workspace: Workspace) -> N
     for removed, asked in ("app.far.d", "."), ("app.it's $x", "app"), ("app", "app.far.d.n"):
         node.ctl("rm", "-ry", removed)
         node.ctl("put", "other", "v")
-        check("LATER" not in undo(node, asked), "nothing else is taken back")
+        check("later" not in undo(node, asked), "there is nothing else to keep")
         node.ctl("diff", "app", "--file", document)
 
     node.ctl("rm", "-ry", "app")
     index = node.ctl("put", "-p", "app.far.new", "v", "-o", "json").record()["index"]
     node.restart()
-    check("LATER" in undo(node, "app.far"), "it warns")
+    check("keep the later writes" in undo(node, "app.far"), "it says so")
+    node.ctl("rm", "app.far.new")
     node.ctl("diff", "app", "--file", document)
     node.ctl("forget", str(index))
     check("backup restore" in node.ctl("log", "app.far.d", "--removed", code=3).err, "advice")

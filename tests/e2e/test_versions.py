@@ -315,9 +315,7 @@ def test_a_dry_run_lists_no_directory_that_stays(workspace: Workspace) -> None:
     index = _put(node, "v.e.k 1")
     check_equal(_run(node, f"revert v {index} --undo -n").lines, ["- v.e.k", "- v.e."])
     _put(node, "v.e.later 1")
-    ran = _run(node, f"revert v {index} --undo -n", 4)
-    check_equal(ran.lines, [])
-    _says(ran, "v.e has other keys")
+    check_equal(_run(node, f"revert v {index} --undo -n").lines, ["- v.e.k"])
 
 
 def test_revert_leaves_out_what_was_unmounted_since(workspace: Workspace) -> None:

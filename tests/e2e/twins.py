@@ -56,7 +56,7 @@ def without_indexes(value):
         return {
             name: without_indexes(member)
             for name, member in unmarked(value).items()
-            if not re.search(r"index|time|_ms$|session|^(writer|group|token)$", name)
+            if not re.search(r"index|time|_ms$|session|^(writer|group|token|revert_to)$", name)
         }
     return [*map(without_indexes, value)] if isinstance(value, (list, tuple)) else value
 

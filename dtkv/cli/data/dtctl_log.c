@@ -23,7 +23,21 @@ typedef struct {
     bool is_retained;     // The writes come from the retained log, and not from kept versions.
     uint64_t until_ms;    // Later writes are skipped; 0: none are.
     uint64_t last_index;  // The log ends before the first write up to this index.
+    uint64_t before;      // The moment before the present write of the retained log.
+    const document_log_t *kept; // The kept versions that are being read; or NULL.
 } s_log_t;
+
+// Append what dtctl revert takes for the state just before a write. False if the log does not tell.
+static bool s_append_before (const s_log_t *self, const dt_version_t *version, dt_buffer_t *text)
+{
+    const uint64_t before = self->kept ? document_log_before (self->kept, version) : self->before;
+    if (protocol_past_time_ms (before)) {
+        dtctl_text_time (text, protocol_past_time_ms (before));
+    } else if (before != 0) {
+        dt_buffer_printf (text, "%" PRIu64, before);
+    }
+    return before != 0;
+}
 
 static void s_print_write (const s_log_t *self, const dt_version_t *version)
 {
@@ -44,6 +58,9 @@ static void s_print_write (const s_log_t *self, const dt_version_t *version)
                               ? "too large to keep, or a forced unmount"
                               : "some changes are no longer kept");
     }
+    const size_t bytes = text.bytes;
+    dt_buffer_printf (&text, "  revert to ");
+    text.bytes = s_append_before (self, version, &text) ? text.bytes : bytes;
     if (version->message.bytes > 0) {
         dt_buffer_printf (&text, "\n    ");
         dtctl_text_escape (&text, version->message.data, version->message.bytes);
@@ -110,6 +127,14 @@ static void s_record (const s_log_t *self, const dt_version_t *version, document
         dtctl_output_null (out, "before_type");
         dtctl_output_null (out, "after_type");
     }
+    dt_buffer_t before = {};
+    if (s_append_before (self, version, &before)) {
+        dt_buffer_append (&before, "", 1);
+        dtctl_output_text (out, "revert_to", (const char *) before.data);
+    } else {
+        dtctl_output_null (out, "revert_to");
+    }
+    dt_buffer_deinit (&before);
     dtctl_record_masked (out, version->before.value, version->after.value);
     dtctl_output_end (out);
 }
@@ -194,7 +219,7 @@ static bool s_print (void *user, const dt_version_t *version, document_retype_t 
 }
 
 // The command can be pasted into a shell, whatever bytes the path has.
-static void s_print_undo (dtctl_output_t *out, dt_bytes_t path, uint64_t index)
+static void s_print_undo (dtctl_output_t *out, dt_bytes_t path, uint64_t index, const char *flag)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
     dt_buffer_t escaped = {0};
@@ -202,7 +227,7 @@ static void s_print_undo (dtctl_output_t *out, dt_bytes_t path, uint64_t index)
     dt_buffer_append (&escaped, "", 1);
     const char *text = (const char *) escaped.data;
     const char *quote = text[strspn (text, plain)] ? "'" : "";
-    dtctl_output_simple (out, "    dtctl revert %s%s%s%s%s %" PRIu64 "\n",
+    dtctl_output_simple (out, "    dtctl revert %s%s%s%s%s%s %" PRIu64 "\n", flag,
                          *text == '-' ? "-- " : "", strchr (text, '\\') ? "$" : "", quote, text,
                          quote, index);
     dt_buffer_deinit (&escaped);
@@ -216,8 +241,10 @@ static bool s_print_removal (void *user, const document_removal_t *removal)
     dtctl_output_simple (out, "index %" PRIu64 " removed %" PRIu64 " %s%s. To undo it%s:\n",
                          removal->index, removal->count, removal->count == 1 ? "entry" : "entries",
                          removal->has_mounts ? " and what was mounted there" : "",
-                         removal->has_changed ? ", and also ALL LATER WRITES at this path" : "");
-    s_print_undo (out, path, removal->index - 1);
+                         removal->has_changed ? ", and keep the later writes at this path" : "");
+    // Below a mount point, no index stands for the state just before a write.
+    const bool undoes = removal->has_changed || removal->has_mounts;
+    s_print_undo (out, path, removal->index - !undoes, undoes ? "--undo " : "");
     dtctl_output_begin (out);
     dtctl_output_number (out, "index", removal->index);
     dtctl_output_bytes (out, "path", path.data, path.bytes);
@@ -236,12 +263,14 @@ static int s_read_versions (s_log_t *self, service_caller_t *caller, dt_bytes_t 
     self->until_ms = protocol_past_time_ms (until);
     document_typed_log_t pages = {
         {caller, path, .cursor.index = self->until_ms ? 0 : until}, s_print, .user = self};
+    self->kept = &pages.log;
     int rc = 0;
     for (bool more = true; rc == 0 && more;) {
         rc = document_typed_log_page (&pages);
         more = pages.log.has_more && !dtctl_output_is_unread (self->out);
     }
     s_end_write (self);
+    self->kept = NULL;
     document_typed_log_deinit (&pages);
     if (rc == DTCTL_EXIT_NOT_FOUND) {
         dtctl_complain ("log: without versions, add --since '1h ago' to see recent changes, or "
@@ -261,7 +290,7 @@ static int s_read_since (s_log_t *self, service_caller_t *caller, dt_bytes_t pat
     }
     self->is_retained = true;
     for (bool more = true; rc == 0 && more;) {
-        rc = document_past_log_page (caller, path, &range, s_print, self);
+        rc = document_past_log_page (caller, path, &range, &self->before, s_print, self);
         more = range.to_index != 0 && !dtctl_output_is_unread (self->out);
     }
     s_end_write (self);
@@ -321,7 +350,8 @@ const dtctl_command_t dtctl_command_log = {
     "log", DTCTL_SECTION_HISTORY, "PATH [UNTIL]", "show who changed what, when and why",
     "Without --since, PATH must be in a subtree that keeps versions (see dtctl versions). The newest\n"
     "write comes first, or the newest one up to the time or index UNTIL. Each change is shown as\n"
-    "+ (created), - (removed) or ~ (changed), with the old and the new value.\n"
+    "+ (created), - (removed) or ~ (changed), with the old and the new value. \"revert to\" names\n"
+    "the moment just before a write, for dtctl revert, diff and --at.\n"
     DTCTL_MOMENT_HELP
     "\n"
     "With --removed, log searches the node's history instead, and prints a dtctl revert command for\n"

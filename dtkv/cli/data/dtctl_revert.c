@@ -63,10 +63,6 @@ static void s_show (void *user, const document_step_t *step)
 static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t path)
 {
     const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
-    int rc = is_dry_run ? document_revert_check_directories (revert) : 0;
-    if (rc != 0) {
-        return rc;
-    }
     if (is_dry_run) {
         document_revert_each (revert, s_show, self);
     }
@@ -76,7 +72,7 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
     document_revert_say_temporary (revert);
     (void) document_revert_say_lost (revert);
     uint64_t index;
-    rc = document_revert_send (revert, is_dry_run, &index);
+    const int rc = document_revert_send (revert, is_dry_run, &index);
     if (rc == DTCTL_EXIT_LIMIT && !dtctl_args_has (&self->args, "in-parts")) {
         dtctl_complain ("revert: if the write is too large, add --in-parts to make several. If a "
                         "limit of your principal is the cause, ask an administrator to run this "
@@ -98,18 +94,21 @@ static int dtctl_revert (dtctl_t *self)
         .message = dt_text (dtctl_args_value (&self->args, "message")),
         .is_in_parts = dtctl_args_has (&self->args, "in-parts"),
         .is_undo = dtctl_args_has (&self->args, "undo"),
+        .has_end = dtctl_args_has (&self->args, "to"),
         .skips_lost = dtctl_args_has (&self->args, "skip-lost"),
         .removes_moved = dtctl_args_has (&self->args, "remove-moved")};
-    if (options.removes_moved && !options.is_undo) {
-        return dtctl_usage (self, "--remove-moved needs --undo");
+    if ((options.removes_moved || options.has_end) && !options.is_undo) {
+        return dtctl_usage (self, "--%s needs --undo", options.has_end ? "to" : "remove-moved");
     }
     if (options.message.bytes > DT_PATCH_MESSAGE_BYTES_MAX) {
         return dtctl_usage (self, "--message must not exceed %d bytes", DT_PATCH_MESSAGE_BYTES_MAX);
     }
     int rc = dtctl_take_moment (self, self->args.arguments[1], &options.index);
-    if (rc == 0 && options.is_undo && protocol_past_time_ms (options.index)) {
-        return dtctl_usage (self, "--undo needs the index of one write, as dtctl log shows it");
+    if (rc == 0 && options.is_undo && !options.has_end && protocol_past_time_ms (options.index)) {
+        return dtctl_usage (self, "--undo needs the index of one write, as dtctl log shows it, or "
+                                  "--to with the end of the period");
     }
+    rc = rc == 0 ? dtctl_take_moment (self, dtctl_args_value (&self->args, "to"), &options.end) : rc;
     rc = rc == 0 ? dtctl_connect (self) : rc;
     rc = rc == 0 ? dtctl_take_scope (self, self->args.arguments[0], &options.path) : rc;
     rc = rc == 0 ? dtctl_check_target (self, self->args.arguments[0], options.path) : rc;
@@ -127,7 +126,8 @@ static int dtctl_revert (dtctl_t *self)
 
 // clang-format off
 static const dtctl_flag_t s_revert_flags[] = {
-    {"undo", 0, NULL, "take back only the write with the index WHEN; needs kept versions", false},
+    {"undo", 0, NULL, "take back only the write with the index WHEN, and keep later ones", false},
+    {"to", 0, "END", "with --undo: take back the writes after WHEN and up to this time or index", false},
     {"skip-lost", 0, NULL, "leave keys as they are if their version is no longer kept", false},
     {"remove-moved", 0, NULL, "with --undo: remove keys that were moved in; do not move them back",
      false},
@@ -148,12 +148,16 @@ const dtctl_command_t dtctl_command_revert = {
     "Subtrees mounted below PATH are reverted too. The exit code is 1 if one is left out.\n"
     "If newer keys may have been moved out of that one, nothing is written and the exit code is 4.\n"
     "In a subtree that keeps versions, WHEN can be as old as those.\n"
+    "Revoked client keys and tokens stay revoked.\n"
+    "--undo keeps all later writes. If one of them has changed the same key again, it names that key,\n"
+    "writes nothing and exits with code 4.\n"
     "Topics, their consumers, timers and producers, and the directories above them stay as they are.\n"
     "\n"
     "  dtctl log app --since '20m ago'    find the mistake\n"
     "  dtctl revert -n app 14:02          show what would change\n"
     "  dtctl revert app 14:02\n"
-    "  dtctl revert --undo app 1240       take back one write that dtctl log shows\n"
+    "  dtctl revert app 14:02 --undo --to 14:05\n"
+    "  dtctl revert app 1240 --undo       take back one write that dtctl log shows\n"
     "  dtctl revert app 1234\n",
     s_revert_flags, 2, 2, dtctl_revert};
 // clang-format on

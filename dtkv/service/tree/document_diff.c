@@ -441,8 +441,7 @@ int document_diff_each_kept (service_caller_t *caller, dt_bytes_t path, dt_versi
         const int code = dt_client_versions_diff (caller->client, path, diff, &options, &result);
         dt_result_free (&previous);
         if (code != DT_SUCCESS) {
-            rc = !diff.is_undo && !diff.reports_lost &&
-                         s_should_ask_history (caller, path, diff.index, code)
+            rc = !diff.reports_lost && s_should_ask_history (caller, path, diff.index, code)
                      ? (code == DT_COMPACTED ? DOCUMENT_SOME_LOST : DOCUMENT_NONE_KEPT)
                  : code == DT_COMPACTED && result
                      ? s_fail_lost (caller, path, diff, may_skip && !diff.reports_lost, result)

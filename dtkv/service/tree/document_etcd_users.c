@@ -14,11 +14,17 @@ bool document_may_hold_etcd_users (dt_bytes_t path)
            memcmp ((const char *) path.data + path.bytes - bytes, suffix, bytes) == 0;
 }
 
+bool document_is_etcd_table (dt_bytes_t value)
+{
+    const uint8_t *data = value.data;
+    return value.bytes >= 3 && data[0] == TAG_FORMAT && data[2] == TAG_REVISION;
+}
+
 // The key that signs tokens is there only while authentication is enabled, which needs the user root.
 bool document_is_etcd_users (dt_bytes_t value)
 {
     const uint8_t *data = value.data;
-    if (value.bytes < 3 || data[0] != TAG_FORMAT || data[2] != TAG_REVISION) {
+    if (!document_is_etcd_table (value)) {
         return false;
     }
     size_t last = 3; // The last byte of the revision.

@@ -11,6 +11,9 @@
 // Whether a key's name is one that a gateway may use for its users.
 bool document_may_hold_etcd_users (dt_bytes_t path);
 
+// Whether a value begins as a table of users does.
+bool document_is_etcd_table (dt_bytes_t value);
+
 // Whether a value is a table of users that enables authentication.
 bool document_is_etcd_users (dt_bytes_t value);
 

@@ -5,6 +5,7 @@
 
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/service/service_caller.h"
+#include "transport/protocol/protocol_stamp.h"
 
 // Set the first members, and leave the rest zero.
 typedef struct {
@@ -22,6 +23,13 @@ typedef struct {
     bool has_more;               // Another page follows, and `each` has not stopped the reading.
     dt_result_t *result; // The last page, into which the cursor points. The caller frees it.
 } document_log_t;
+
+// The index for the state just before a write that is being shown. It is 0 if the subtree has been in several
+// groups, where only the index of the next older write stands for that.
+static inline uint64_t document_log_before (const document_log_t *self, const dt_version_t *version)
+{
+    return self->stamp & PROTOCOL_STAMP_GIVEN ? 0 : version->index - 1;
+}
 
 // Read the next page, which may be empty.
 int document_log_page (document_log_t *self);

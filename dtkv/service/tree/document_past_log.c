@@ -1,5 +1,6 @@
 #include "dtkv/service/tree/document_past_log.h"
 
+#include "dtkv/client/calls/client_past_log.h"
 #include "dtkv/service/tree/document_past.h"
 
 typedef struct {
@@ -56,10 +57,9 @@ static bool s_show_write (s_page_t *self, dt_iterator_t *items, dt_version_t wri
 }
 
 int document_past_log_page (service_caller_t *caller, dt_bytes_t path, dt_diff_range_t *range,
-                            document_typed_fn *each, void *user)
+                            uint64_t *before, document_typed_fn *each, void *user)
 {
-    enum { HELD_BYTES = 32 << 20 }; // By dt_client_past_log, at most.
-    const int rc = service_reserve (caller, HELD_BYTES);
+    const int rc = service_reserve (caller, CLIENT_PAST_LOG_BYTES_MAX);
     if (rc != 0) {
         return rc;
     }
@@ -79,7 +79,10 @@ int document_past_log_page (service_caller_t *caller, dt_bytes_t path, dt_diff_r
     document_secrets_recall (&self.secrets, range->from_index);
     bool goes_on = true;
     dt_version_t write;
-    for (dt_iterator_t ahead = items; goes_on && dt_version_next (&ahead, &write); ahead = items) {
+    client_past_write_t place;
+    for (dt_iterator_t ahead = items; goes_on && client_past_log_next (&ahead, &write, &place);
+         ahead = items) {
+        *before = place.before;
         goes_on = s_show_write (&self, &items, write);
     }
     range->to_index = goes_on ? next.index : 0;

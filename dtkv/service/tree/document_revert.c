@@ -6,7 +6,6 @@
 // The kept versions are asked first, and then the history. A patch takes the place of the transaction
 // if there is a message, or if the revert is too large for a transaction. A revert in parts is several.
 
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/dt_hash.h"
@@ -14,7 +13,6 @@
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_etcd_users.h"
-#include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_secrets.h"
@@ -48,9 +46,8 @@ static bool s_creates_parent (const document_revert_change_t *change, dt_bytes_t
            dtkv_path_is_below (path.data, path.bytes, change->path.data, change->path.bytes);
 }
 
-// A topic or mount point stays, so the directories that were created above it must stay too. They are
-// among the last changes, and looking at all changes each time would take quadratic time.
-static void s_keep_parents (document_revert_t *self, dt_bytes_t path)
+// The directories are among the last changes, and looking at all changes each time would take quadratic time.
+void document_revert_keep_parents (document_revert_t *self, dt_bytes_t path)
 {
     size_t left = 0, count = self->count;
     for (dt_bytes_t above = path; above.bytes > 0;) {
@@ -94,7 +91,7 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
         document_skipped_add ((was | is) & DT_NODE_TOPIC ? &self->topics : &self->left, path);
         document_map_set (&self->skipped, path, json_integer (is));
         if (item->has_after) {
-            s_keep_parents (self, path);
+            document_revert_keep_parents (self, path);
         }
         return;
     }
@@ -109,10 +106,16 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
         self->capacity = self->capacity ? 2 * self->capacity : 64;
         self->changes = dt_realloc (self->changes, self->capacity * sizeof *self->changes);
     }
-    const bool keeps_value = self->options.keeps_values || document_is_types (path);
-    self->changes[self->count++] = (document_revert_change_t){
+    const bool keeps_value =
+        self->options.keeps_values || document_is_types (path) || document_revert_is_rule (path);
+    document_revert_change_t change = {
         s_copy (path), s_copy_state (item->has_after, &item->after, keeps_value),
         s_copy_state (item->has_before, &item->before, true), item->after.meta.modify_index};
+    if (!document_revert_rules_edit (self, &change)) {
+        document_revert_change_free (&change);
+        return;
+    }
+    self->changes[self->count++] = change;
     if (!item->has_before && is & DT_NODE_DIRECTORY) {
         document_map_set (&self->created, path, json_true ());
     }
@@ -169,7 +172,7 @@ static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
     }
     document_map_set (&self->skipped, item->path, json_true ());
     if (item->has_after) {
-        s_keep_parents (self, item->path);
+        document_revert_keep_parents (self, item->path);
     }
     return true;
 }
@@ -183,14 +186,21 @@ static bool s_is_same (const dt_diff_item_t *item)
            dtkv_bytes_compare (before.data, before.bytes, after.data, after.bytes) == 0;
 }
 
+// A table that does not enable authentication now has its users and passwords too.
+static bool s_has_etcd_users (const dt_diff_item_t *item)
+{
+    return document_is_etcd_users (item->before.value) ||
+           document_is_etcd_users (item->after.value) ||
+           (document_may_hold_etcd_users (item->path) &&
+            document_is_etcd_table (item->before.value));
+}
+
 // Old rules would let revoked keys and users in again, so they go back only if the revert names them.
 static bool s_is_rule (const document_revert_t *self, const dt_diff_item_t *item)
 {
     const dt_bytes_t path = item->path;
     static const char *const tops[] = {DTKV_ACCESS_PATH, PROTOCOL_QUOTA_PATH};
-    bool is =
-        path.bytes > self->options.path.bytes &&
-        (document_is_etcd_users (item->before.value) || document_is_etcd_users (item->after.value));
+    bool is = path.bytes > self->options.path.bytes && s_has_etcd_users (item);
     for (size_t i = 0; self->options.path.bytes == 0 && i < sizeof tops / sizeof *tops; i++) {
         is |=
             dtkv_path_is_below (path.data, path.bytes, (const uint8_t *) tops[i], strlen (tops[i]));
@@ -205,14 +215,22 @@ static int s_admit (void *user, const dt_diff_item_t *item)
         return 0;
     }
     if (s_is_rule (self, item)) {
-        self->skips_rules = true;
+        self->skips_rules |= !self->options.is_undo || document_revert_undo_concerns (self, item);
         if (item->has_after) {
-            s_keep_parents (self, item->path);
+            document_revert_keep_parents (self, item->path);
         }
+        return 0;
+    }
+    if (self->options.is_undo && !document_revert_undo_takes (self, item)) {
         return 0;
     }
     if (item->has_after && document_is_etcd_users (item->after.value)) {
         return document_refuse_etcd_users (self->caller, item->path);
+    }
+    if (s_has_etcd_users (item)) {
+        return service_refuse_at (self->caller, SERVICE_IN_THE_WAY, item->path,
+                                  "held the users of an etcd gateway, and their passwords may have "
+                                  "been revoked since; add the users again with etcdctl");
     }
     const service_room_t *room = self->caller->room;
     self->seen++;
@@ -220,11 +238,7 @@ static int s_admit (void *user, const dt_diff_item_t *item)
                         (item->has_after ? item->after.value.bytes : 0);
     if (self->options.keeps_values &&
         (self->seen > room->count_max || self->seen_bytes > room->bytes_max)) {
-        return service_refuse (
-            self->caller, SERVICE_TOO_BIG,
-            "the differences have more than %s; revert smaller subtrees one by one, or use dtctl "
-            "revert --in-parts",
-            room->text);
+        return document_revert_refuse_room (self->caller);
     }
     self->write_bytes += item->path.bytes - self->options.path.bytes + item->before.value.bytes;
     if (!self->options.is_in_parts && (self->count > DT_PATCH_ITEMS_MAX ||
@@ -233,7 +247,7 @@ static int s_admit (void *user, const dt_diff_item_t *item)
     }
     const int rc =
         service_reserve (self->caller, document_entries_cost (self->seen, self->seen_bytes) +
-                                           document_retypes_cost_max (room));
+                                           document_retypes_cost_max (room) + self->undo.cost);
     if (rc != 0 || document_revert_skips_lost (self, item)) {
         return rc;
     }
@@ -300,7 +314,7 @@ void document_revert_each (const document_revert_t *self,
     const bool hides_types = s_find_retypes (self, &retypes);
     document_secrets_t secrets = {.lookup.caller = self->caller, .top = self->options.path};
     if (self->options.keeps_values && self->count > 0) {
-        document_secrets_recall (&secrets, self->options.index);
+        document_secrets_recall (&secrets, document_period_kept (&self->period, self->period.from));
     }
     document_step_t step;
     for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
@@ -338,6 +352,8 @@ static void s_clear (document_revert_t *self)
         document_revert_change_free (&self->changes[i]);
     }
     free (self->changes);
+    dt_buffer_deinit (&self->changed.names);
+    dt_buffer_deinit (&self->revoked.names);
     dt_buffer_deinit (&self->left.names);
     dt_buffer_deinit (&self->topics.names);
     dt_buffer_deinit (&self->mounted.names);
@@ -358,7 +374,8 @@ static void s_restart (document_revert_t *self, bool is_kept)
                                 .patch = self->patch,
                                 .spans_groups = self->spans_groups,
                                 .digest = self->digest,
-                                .stamp = self->stamp,
+                                .period = self->period,
+                                .undo = self->undo,
                                 .reach.is_exact = true,
                                 .is_kept = is_kept,
                                 .top = self->options.path};
@@ -366,7 +383,7 @@ static void s_restart (document_revert_t *self, bool is_kept)
 
 static int s_read_history (document_revert_t *self)
 {
-    dt_diff_range_t range = {.from_index = self->options.index};
+    dt_diff_range_t range = {.from_index = self->period.from};
     s_restart (self, false);
     s_find_mounts (self);
     const int rc = document_diff_each (self->caller, self->options.path, DT_META, &range,
@@ -374,37 +391,51 @@ static int s_read_history (document_revert_t *self)
     json_t *left_out = self->reach.left_out;
     for (void *at = json_object_iter (left_out); at; at = json_object_iter_next (left_out, at)) {
         document_map_set (&self->skipped, document_map_name (at), json_true ());
-        s_keep_parents (self, document_map_name (at));
+        document_revert_keep_parents (self, document_map_name (at));
     }
     return rc ? rc : document_revert_check_newcomers (self);
 }
 
+// Read the kept versions twice: first for the keys whose versions are gone.
+static int s_read_kept_with_gaps (document_revert_t *self)
+{
+    service_caller_t *caller = self->caller;
+    const dt_bytes_t path = self->options.path;
+    const dt_versions_diff_t diff = {
+        .index = document_period_kept (&self->period, self->period.from), .reports_lost = true};
+    s_restart (self, true);
+    int rc = document_diff_each_kept (caller, path, diff, false, document_revert_note_lost, self);
+    rc = rc ? rc : document_revert_check_lost (self);
+    return rc ? rc : document_diff_each_kept (caller, path, diff, false, s_admit, self);
+}
+
+// An undo reads the differences where it has found its period. A revert tries the kept versions first.
+static int s_read (document_revert_t *self)
+{
+    const uint64_t from = self->period.from;
+    int rc = self->period.is_kept ? DOCUMENT_SKIP_LOST : DOCUMENT_NONE_KEPT;
+    if (!self->options.is_undo && !protocol_past_is_marked (from)) {
+        s_restart (self, true);
+        rc = document_diff_each_kept (self->caller, self->options.path,
+                                      (dt_versions_diff_t){.index = from}, self->options.skips_lost,
+                                      s_admit, self);
+    }
+    const bool keeps_versions = rc != DOCUMENT_NONE_KEPT || self->undo.is_kept;
+    rc = rc == DOCUMENT_SKIP_LOST ? s_read_kept_with_gaps (self)
+         : rc < 0                 ? s_read_history (self)
+                                  : rc;
+    self->keeps_versions = keeps_versions;
+    self->period.is_kept = self->is_kept;
+    return rc;
+}
+
 static int s_collect (document_revert_t *self)
 {
-    const dt_bytes_t path = self->options.path;
-    dt_versions_diff_t diff = {.index = self->options.index,
-                               .is_undo = self->options.is_undo,
-                               .merges_types = !document_is_types (path)};
-    s_restart (self, true);
-    int rc = protocol_past_is_marked (diff.index)
-                 ? DOCUMENT_NONE_KEPT
-                 : document_diff_each_kept (self->caller, path, diff, self->options.skips_lost,
-                                            s_admit, self);
-    const bool keeps_versions = rc != DOCUMENT_NONE_KEPT;
-    if (rc == DOCUMENT_SKIP_LOST) {
-        diff.reports_lost = true;
-        s_restart (self, true);
-        rc = document_diff_each_kept (self->caller, path, diff, false, document_revert_note_lost,
-                                      self);
-        rc = rc ? rc : document_diff_each_kept (self->caller, path, diff, false, s_admit, self);
-    } else if (rc < 0) {
-        rc = s_read_history (self);
-    }
-    self->keeps_versions = keeps_versions;
-    if (rc == 0 && diff.is_undo && self->count > 0) {
-        rc = document_revert_moves_restore (self);
-    }
-    rc = rc == 0 ? document_revert_types_finish (self) : rc;
+    int rc = s_read (self);
+    rc = rc ? rc : document_revert_undo_check (self);
+    rc = rc ? rc : document_revert_rules_check (self);
+    rc = rc ? rc : document_revert_moves_restore (self);
+    rc = rc ? rc : document_revert_types_finish (self);
     self->steps = self->count; // Each change has a condition.
     document_step_t step;
     for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
@@ -415,7 +446,9 @@ static int s_collect (document_revert_t *self)
 
 uint64_t document_revert_fingerprint (const document_revert_t *self)
 {
-    uint64_t hash = protocol_past_time_ms (self->options.index); // `20m ago` changes by itself.
+    // `20m ago` changes by itself.
+    uint64_t hash = protocol_past_time_ms (self->options.index) +
+                    dt_hash_mix (protocol_past_time_ms (self->options.end));
     for (size_t i = 0; i < self->count; i++) {
         const document_revert_change_t *change = &self->changes[i];
         hash += dt_hash64 (change->path.data, change->path.bytes, change->modify_index);
@@ -454,53 +487,22 @@ void document_revert_destroy (document_revert_t **self_p)
 {
     if (*self_p) {
         s_clear (*self_p);
+        json_decref ((*self_p)->undo.states);
+        json_decref ((*self_p)->undo.moves);
         free (*self_p);
         *self_p = NULL;
     }
-}
-
-static bool s_take_index (void *user, const dt_version_t *version)
-{
-    *(uint64_t *) user = version->index;
-    return false;
-}
-
-// If the log from the write's index does not begin with that write, it has changed nothing at the path.
-static int s_find_stamp (document_revert_t *self, dt_bytes_t path, bool *is_found)
-{
-    uint64_t index = 0;
-    document_log_t log = {self->caller,          path,
-                          s_take_index,          &index,
-                          .may_be_hidden = true, .cursor.index = self->options.index};
-    int rc;
-    do { // A page is empty while it passes over the changes of a part that has just left.
-        rc = document_log_page (&log);
-    } while (rc == 0 && log.has_more && log.cursor.path.bytes > 0);
-    *is_found = index == self->options.index || !log.is_kept;
-    self->stamp = index == self->options.index && log.stamp != index ? log.stamp : 0;
-    dt_result_free (&log.result);
-    return rc;
-}
-
-// The write may have changed only the type of the path, which is kept in the directory above.
-static int s_place_undo (document_revert_t *self)
-{
-    const dt_bytes_t path = self->options.path;
-    bool is_found;
-    const int rc = s_find_stamp (self, path, &is_found);
-    return rc || is_found
-               ? rc
-               : s_find_stamp (self, document_directory (document_prefix (path)), &is_found);
 }
 
 static int s_plan (document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->options.path;
+    self->period.from = self->options.index;
     const int failure =
         self->options.is_undo
-            ? s_place_undo (self)
-            : document_past_choose (caller, path, DOCUMENT_PAST_DIFF, &self->options.index, NULL);
+            ? document_revert_undo_read (self)
+            : document_past_choose (caller, path, DOCUMENT_PAST_DIFF, &self->period.from, NULL);
     if (failure != 0) {
         return failure;
     }
@@ -537,42 +539,4 @@ int document_revert_plan (document_revert_t *self)
 {
     const int rc = s_plan (self);
     return rc ? rc : document_revert_check_obstacles (self);
-}
-
-// For each outermost directory that goes, the number of nodes that go with it, including itself.
-static json_t *s_count_removals (const document_revert_t *self)
-{
-    json_t *counts = json_object ();
-    for (size_t i = 0; i < self->count; i++) {
-        const document_revert_change_t *change = &self->changes[i];
-        json_t *count = NULL;
-        for (dt_bytes_t at = change->path; !count && (at = document_prefix (at)).bytes > 0;) {
-            count = json_object_getn (counts, at.data, --at.bytes);
-        }
-        if (count && s_removes (change)) {
-            (void) json_integer_set (count, json_integer_value (count) + 1);
-        } else if (change->present.kind == DT_STATE_DIRECTORY && s_removes (change)) {
-            document_map_set (&counts, change->path, json_integer (1));
-        }
-    }
-    return counts;
-}
-
-int document_revert_check_directories (const document_revert_t *self)
-{
-    json_t *counts = self->options.is_undo ? s_count_removals (self) : NULL;
-    int rc = 0;
-    for (void *at = json_object_iter (counts); at && !rc; at = json_object_iter_next (counts, at)) {
-        const dt_bytes_t path = document_map_name (at);
-        dt_patch_t census = {0};
-        rc = document_census (self->caller, path, &census, NULL, NULL);
-        if (rc == 0 &&
-            census.read_count > (uint64_t) json_integer_value (json_object_iter_value (at))) {
-            rc = service_refuse_at (
-                self->caller, SERVICE_IN_THE_WAY, path,
-                "has other keys by now, so it cannot be removed; undo the later changes first");
-        }
-    }
-    json_decref (counts);
-    return rc;
 }

@@ -1,4 +1,4 @@
-// document_revert - takes a subtree back to an earlier state, or undoes one write.
+// document_revert - takes a subtree back to an earlier state, or undoes the writes of a period.
 
 #ifndef DOCUMENT_REVERT_H
 #define DOCUMENT_REVERT_H
@@ -11,10 +11,12 @@ typedef struct document_revert document_revert_t;
 typedef struct {
     dt_bytes_t path;    // Borrowed for the life of the revert.
     dt_bytes_t message; // Likewise. It may be empty.
-    uint64_t index;     // Or DT_AT_TIME, unless this is an undo.
+    uint64_t index;     // Or DT_AT_TIME, unless one write is undone.
     bool
         is_in_parts; // Make as many writes as it takes, without checking that the subtree is unchanged.
-    bool is_undo;       // Take back only the write at the index.
+    bool is_undo;       // Take back only the write at the index; or with `has_end`,
+    bool has_end;       // the writes after that moment
+    uint64_t end;       // and up to this one.
     bool skips_lost;    // Leave keys as they are if their versions are gone, instead of refusing.
     bool removes_moved; // An undo removes what the write moved in, instead of moving it back.
     // Keep the present values for document_step_t, and refuse differences that exceed the caller's room.
@@ -42,9 +44,6 @@ int document_revert_plan (document_revert_t *self);
 // A number that stands for the operations, and for the present state of their keys.
 uint64_t document_revert_fingerprint (const document_revert_t *self);
 
-// For a dry run: refuse an undo that would fail because a directory to remove has other keys by now.
-int document_revert_check_directories (const document_revert_t *self);
-
 // Call `each` for the operations, in their order. With `keeps_values`, secret values are masked.
 void document_revert_each (const document_revert_t *self,
                            void (*each) (void *user, const document_step_t *step), void *user);
@@ -52,7 +51,7 @@ void document_revert_each (const document_revert_t *self,
 // Note the topics that differ and stay. Returns false if there are none.
 bool document_revert_say_topics (const document_revert_t *self);
 
-// Note the locks and temporary keys that differ and stay.
+// Note the locks, temporary keys and revoked credentials that differ and stay.
 void document_revert_say_temporary (const document_revert_t *self);
 
 // Note the keys that stay because of `skips_lost`. Returns false if there are none.

@@ -11,7 +11,8 @@ static dt_bytes_t s_above (dt_bytes_t prefix)
 int document_revert_note_lost (void *user, const dt_diff_item_t *item)
 {
     document_revert_t *self = user;
-    if (!item->has_before || !(item->before.flags & DT_VERSION_LOST)) {
+    if (!item->has_before || !(item->before.flags & DT_VERSION_LOST) ||
+        (self->options.is_undo && !document_revert_undo_concerns (self, item))) {
         return 0;
     }
     const service_room_t *room = self->caller->room;
@@ -36,6 +37,22 @@ int document_revert_note_lost (void *user, const dt_diff_item_t *item)
         document_map_set (&self->lost_parents, prefix, json_true ());
     }
     return 0;
+}
+
+int document_revert_check_lost (const document_revert_t *self)
+{
+    if (self->lost.count == 0 || self->options.skips_lost) {
+        return 0;
+    }
+    dt_buffer_t names = {};
+    document_skipped_print (&self->lost, &names);
+    const int rc = service_refuse (
+        self->caller, DT_REASON_VERSION_LOST,
+        "the earlier state of %.*s is no longer kept, or was erased; to leave such keys as they "
+        "are, use dtctl revert --skip-lost (HTTP: skip_lost)",
+        (int) names.bytes, (const char *) names.data);
+    dt_buffer_deinit (&names);
+    return rc;
 }
 
 bool document_revert_is_lost (const document_revert_t *self, dt_bytes_t path)

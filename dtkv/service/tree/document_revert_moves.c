@@ -1,20 +1,20 @@
 // document_revert_moves - takes keys back to where a write moved them from, outside the undo's path.
 
 #include "base/dt_escape.h"
-#include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "raft/session/dtkv_path.h"
 
-typedef struct {
-    document_revert_t *revert;
-    int rc; // The first failure.
-} s_moves_t;
+static bool s_is_hidden (const dt_version_t *version)
+{
+    return *(const char *) version->moved_from.data == '.';
+}
 
 static int s_refuse (service_caller_t *caller, const dt_version_t *version, const char *cause)
 {
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, "was moved here from ");
-    dt_escape (&text, version->moved_from.data, version->moved_from.bytes, "\\");
+    const dt_bytes_t source = s_is_hidden (version) ? dt_text ("a path") : version->moved_from;
+    dt_escape (&text, source.data, source.bytes, "\\");
     dt_buffer_printf (&text,
                       ", which %s, so nothing was done. Rename it instead. To remove it without "
                       "moving it back, use dtctl revert --undo --remove-moved (HTTP: remove_moved)",
@@ -37,6 +37,9 @@ static int s_check_source (const document_revert_t *self, const dt_version_t *ve
     service_caller_t *caller = self->caller;
     if (version->after.kind != DT_STATE_KEY && version->after.kind != DT_STATE_DIRECTORY) {
         return s_refuse (caller, version, "cannot get a value that is no longer kept");
+    }
+    if (s_is_hidden (version)) {
+        return s_refuse (caller, version, "you may not read");
     }
     if (!s_is_outermost (self, version->moved_from)) {
         return 0; // Its directory comes back too, and was checked.
@@ -61,14 +64,22 @@ static bool s_goes_back (const document_revert_t *self, dt_bytes_t path)
             json_is_true (document_map_get (self->directories, document_prefix (path))));
 }
 
+// Whether the period has removed a path that it moved a key to, or has moved that key on.
+static bool s_has_left (const document_revert_t *self, dt_bytes_t path)
+{
+    return document_revert_unpack (document_map_get (self->undo.states, path)).kind ==
+           DT_STATE_ABSENT;
+}
+
 static int s_move_back (document_revert_t *self, const dt_version_t *version)
 {
     const dt_bytes_t source = version->moved_from, top = self->options.path;
-    if (source.bytes > 0 && dtkv_path_is_below (source.data, source.bytes, top.data, top.bytes)) {
+    if (dtkv_path_is_below (source.data, source.bytes, top.data, top.bytes)) {
         document_map_set (&self->sources, source, json_true ()); // It is among the differences.
         return 0;
     }
-    if (source.bytes == 0 || self->options.removes_moved || !s_goes_back (self, version->path)) {
+    if (self->options.removes_moved ||
+        !(s_goes_back (self, version->path) || s_has_left (self, version->path))) {
         return 0;
     }
     int rc = s_check_source (self, version);
@@ -85,23 +96,18 @@ static int s_move_back (document_revert_t *self, const dt_version_t *version)
     return rc;
 }
 
-static bool s_take (void *user, const dt_version_t *version)
-{
-    s_moves_t *self = user;
-    const bool is_of_write = version->index == self->revert->options.index;
-    self->rc = is_of_write ? s_move_back (self->revert, version) : 0;
-    return is_of_write && self->rc == 0;
-}
-
+// The map has the newest write first, and in each write a directory before what it holds.
 int document_revert_moves_restore (document_revert_t *self)
 {
-    const uint64_t index = self->options.index;
-    s_moves_t moves = {.revert = self};
-    document_log_t log = {self->caller, self->options.path, s_take, &moves, .cursor.index = index};
-    int rc;
-    do {
-        rc = document_log_page (&log);
-    } while (rc == 0 && log.has_more && log.cursor.index == (self->stamp ? self->stamp : index));
-    dt_result_free (&log.result);
-    return rc ? rc : moves.rc;
+    json_t *moves = self->undo.moves;
+    int rc = 0;
+    for (void *at = json_object_iter (moves); at && !rc; at = json_object_iter_next (moves, at)) {
+        const json_t *move = json_object_iter_value (at);
+        const dt_version_t version = {.path =
+                                          document_revert_unpack (json_array_get (move, 0)).value,
+                                      .after = document_revert_unpack (json_array_get (move, 1)),
+                                      .moved_from = document_map_name (at)};
+        rc = s_move_back (self, &version);
+    }
+    return rc;
 }

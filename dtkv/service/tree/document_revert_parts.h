@@ -1,7 +1,7 @@
 // document_revert_parts - the state of a revert, and what its files do with it. Private to them.
 //
-// The differences pass through document_revert_lost.c and document_revert_types.c, and become changes
-// in document_revert.c. A prefix is the path of a directory with a final dot, and empty for the root.
+// The differences pass through document_revert_undo.c, document_revert_lost.c and document_revert_types.c, and
+// become changes in document_revert.c. A prefix is the path of a directory with a final dot, and empty for the root.
 
 #ifndef DOCUMENT_REVERT_PARTS_H
 #define DOCUMENT_REVERT_PARTS_H
@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "dtkv/service/tree/document_diff.h"
+#include "dtkv/service/tree/document_period.h"
 #include "dtkv/service/tree/document_revert.h"
 
 // A revert does not change the nodes that have one of these flags.
@@ -23,10 +24,21 @@ typedef struct {
 // One path that goes back. It owns its bytes.
 typedef struct {
     dt_bytes_t path;
-    dt_state_t present; // It has a value only with `keeps_values`, or for a `%types` key.
+    dt_state_t
+        present; // It has a value only with `keeps_values`, for a rule, or for a `%types` key.
     dt_state_t earlier;
     uint64_t modify_index; // Of the present node.
 } document_revert_change_t;
+
+// What the writes to undo have done. The maps are owned, and their states are for document_revert_unpack.
+typedef struct {
+    json_t *states; // In which they left each path that they changed.
+    json_t *
+        moves; // For each path that they moved: an array of its new path, and the state that it had.
+    size_t cost;   // The memory of both.
+    bool is_whole; // No change is missing, even if some kept versions are gone.
+    bool is_kept;  // The path keeps versions.
+} document_revert_undo_t;
 
 // Each json_t is an owned map, or NULL while it is empty.
 struct document_revert {
@@ -35,7 +47,8 @@ struct document_revert {
     dt_patch_t patch;  // Has a precondition if the changes are to be sent as a patch.
     bool spans_groups; // That precondition is `digest`, because the subtree has mount points.
     uint64_t digest;
-    uint64_t stamp; // Of the write to undo, if that is not its index (client_version_next).
+    document_period_t period; // Whose writes are taken back. Only that of an undo has an end.
+    document_revert_undo_t undo;
     size_t seen, seen_bytes; // The differences that were read, and their paths and values.
     size_t write_bytes;      // The least that taking them back must write.
     document_revert_change_t *changes;
@@ -49,7 +62,11 @@ struct document_revert {
     json_t *mounts;      // The present mount points below the path, once they are needed.
     bool knows_mounts;
 
+    document_skipped_t changed; // What later writes have put in the way of an undo.
+    uint64_t changed_index;     // Of the last of those; or 0.
+
     // What stays as it is.
+    document_skipped_t revoked; // Principals whose credentials do not come back.
     bool skips_rules;           // Access rules, quotas or etcd's users differ, and stay.
     document_skipped_t left;    // Locks and temporary nodes.
     document_skipped_t topics;  // Topics and consumers that differ.
@@ -85,6 +102,39 @@ void document_revert_change_free (document_revert_change_t *change);
 // Make a difference a change, unless it has to stay.
 void document_revert_add (document_revert_t *self, const dt_diff_item_t *item);
 
+// Something stays at a path, so the directories that were created above it must stay too.
+void document_revert_keep_parents (document_revert_t *self, dt_bytes_t path);
+
+// Find the period of an undo, and what its writes have done.
+int document_revert_undo_read (document_revert_t *self);
+
+// The result points into the argument.
+dt_state_t document_revert_unpack (const json_t *state);
+
+// Whether the period may have changed a path that differs; and whether a later write has changed it again.
+bool document_revert_undo_concerns (const document_revert_t *self, const dt_diff_item_t *item);
+bool document_revert_undo_is_newer (const document_revert_t *self, const dt_diff_item_t *item);
+
+// Take one difference, in path order, and say whether the undo goes on with it.
+bool document_revert_undo_takes (document_revert_t *self, const dt_diff_item_t *item);
+
+// After all differences: refuse if later writes are in the way.
+int document_revert_undo_check (const document_revert_t *self);
+
+// Whether a path is that of a principal or a role.
+bool document_revert_is_rule (dt_bytes_t path);
+
+// Take what must not come back out of the change of a rule. Returns false if nothing is left of it.
+bool document_revert_rules_edit (document_revert_t *self, document_revert_change_t *change);
+
+// Refuse if the access rules would no longer be in force.
+int document_revert_rules_check (const document_revert_t *self);
+
+// Before the write: the `once` markers of the writes that it takes back, as a map that the caller frees.
+// After the write: make them match no transaction. Both only note what they cannot do.
+json_t *document_revert_markers_find (const document_revert_t *revert);
+void document_revert_markers_void (const document_revert_t *revert, json_t *markers);
+
 // Make a patch fail if the subtree changes from now on. The last two are for document_send_patch,
 // and may both be NULL.
 int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patch, bool *has_mounts,
@@ -92,6 +142,9 @@ int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patc
 
 // Note a difference if its version is gone. `user` is the revert.
 document_diff_fn document_revert_note_lost;
+
+// After that: refuse if there was one, unless the user has asked to skip those.
+int document_revert_check_lost (const document_revert_t *self);
 
 // Whether a path is lost, or is below a lost path that is not a directory now.
 bool document_revert_is_lost (const document_revert_t *self, dt_bytes_t path);
@@ -131,6 +184,13 @@ int document_revert_moves_restore (document_revert_t *self);
 
 void document_skipped_add (document_skipped_t *self, dt_bytes_t path);
 
+// Append the names, which are separated by commas.
+void document_skipped_print (const document_skipped_t *self, dt_buffer_t *text);
+
+// Note the reason and the names. Returns false if there are none.
+bool document_skipped_say (const document_skipped_t *self, service_caller_t *caller,
+                           const char *reason);
+
 // Refuse if a subtree is left out, and a key that the revert discards may have come from there.
 int document_revert_check_newcomers (const document_revert_t *self);
 
@@ -150,6 +210,9 @@ bool document_revert_next_step (const document_revert_t *self, size_t *place,
 
 // Report that the revert does not fit one write.
 int document_revert_refuse_size (service_caller_t *caller);
+
+// Report that the differences exceed the caller's room.
+int document_revert_refuse_room (service_caller_t *caller);
 
 // Report that another write came in between.
 int document_revert_refuse_changed (service_caller_t *caller);

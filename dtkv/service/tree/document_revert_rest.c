@@ -15,21 +15,32 @@ enum { NAMES_MAX = 10 };
 void document_skipped_add (document_skipped_t *self, dt_bytes_t path)
 {
     if (self->count++ < NAMES_MAX) {
-        dt_buffer_printf (&self->names, "%s", self->count > 1 ? ", " : ": ");
+        dt_buffer_printf (&self->names, "%s", self->count > 1 ? ", " : "");
         dt_escape (&self->names, path.data, path.bytes, "\\");
     }
 }
 
-// Note the reason and the names. Returns false if there are none.
+void document_skipped_print (const document_skipped_t *self, dt_buffer_t *text)
+{
+    dt_buffer_append (text, self->names.data, self->names.bytes);
+    dt_buffer_printf (text, "%s", self->count > NAMES_MAX ? ", ..." : "");
+}
+
+bool document_skipped_say (const document_skipped_t *self, service_caller_t *caller,
+                           const char *reason)
+{
+    if (self->count > 0) {
+        service_note (caller, "%s (%zu skipped): %.*s%s", reason, self->count,
+                      (int) self->names.bytes, (const char *) self->names.data,
+                      self->count > NAMES_MAX ? ", ..." : "");
+    }
+    return self->count > 0;
+}
+
 static bool s_say (const document_revert_t *self, const document_skipped_t *skipped,
                    const char *reason)
 {
-    if (skipped->count > 0) {
-        service_note (self->caller, "%s (%zu skipped)%.*s%s", reason, skipped->count,
-                      (int) skipped->names.bytes, (const char *) skipped->names.data,
-                      skipped->count > NAMES_MAX ? ", ..." : "");
-    }
-    return skipped->count > 0;
+    return document_skipped_say (skipped, self->caller, reason);
 }
 
 bool document_revert_say_topics (const document_revert_t *self)
@@ -41,6 +52,8 @@ bool document_revert_say_topics (const document_revert_t *self)
 void document_revert_say_temporary (const document_revert_t *self)
 {
     (void) s_say (self, &self->left, "locks and temporary keys stay unchanged");
+    (void) s_say (self, &self->revoked,
+                  "revoked client keys and tokens stay revoked; give these principals new ones");
     if (self->skips_rules) {
         self->caller->note (self->caller, "access rules, quotas and etcd's users stay unchanged");
     }
@@ -64,7 +77,7 @@ int document_revert_check_newcomers (const document_revert_t *self)
     const int rc = service_refuse (
         caller, SERVICE_IN_THE_WAY,
         "nothing was written, because %.*s %s. The revert would discard keys that may have been "
-        "moved out of it%.*s%s. Check them, and revert the other paths one by one",
+        "moved out of it: %.*s%s. Check them, and revert the other paths one by one",
         (int) path.bytes, (const char *) path.data,
         json_string_value (json_object_iter_value (first)), (int) keys->names.bytes,
         (const char *) keys->names.data, keys->count > NAMES_MAX ? ", ..." : "");
@@ -116,8 +129,8 @@ static int s_check_parents (document_revert_t *self)
                                   "is no longer an ordinary directory, so nothing was written; "
                                   "remove it, and then revert that path");
     }
-    // Only a transaction from the history does not create them.
-    return missing > 0 && !self->is_kept && !self->patch.if_unchanged
+    // Only a revert's transaction from the history does not create them.
+    return missing > 0 && !self->is_kept && !self->options.is_undo && !self->patch.if_unchanged
                ? document_revert_refuse_orphan (self)
                : 0;
 }
@@ -137,12 +150,13 @@ int document_revert_check_obstacles (document_revert_t *self)
     if (found->count == 0) {
         return creates_top ? s_check_parents (self) : 0;
     }
-    return service_refuse (self->caller, SERVICE_IN_THE_WAY,
-                           "nothing was written, because temporary keys, locks or topics are in "
-                           "the way of permanent keys%.*s%s. Remove them and try again, or revert "
-                           "the other paths one by one",
-                           (int) found->names.bytes, (const char *) found->names.data,
-                           found->count > NAMES_MAX ? ", ..." : "");
+    return service_refuse (
+        self->caller, SERVICE_IN_THE_WAY,
+        "nothing was written, because temporary keys, locks or topics are in "
+        "the way of permanent keys: %.*s%s. Remove them and try again, or revert "
+        "the other paths one by one",
+        (int) found->names.bytes, (const char *) found->names.data,
+        found->count > NAMES_MAX ? ", ..." : "");
 }
 
 static bool s_stop_at_first (void *user, const dt_version_t *version)
@@ -169,7 +183,7 @@ int document_revert_check_path (const document_revert_t *self)
         rc = document_log_page (&log);
     }
     dt_result_free (&log.result);
-    const uint64_t since = self->options.index;
+    const uint64_t since = self->period.from;
     const bool is_by_time = protocol_past_time_ms (since) != 0;
     if (rc == 0 && !has_versions &&
         (self->keeps_versions || (is_by_time && document_past_is_unused (caller, path, since)))) {
@@ -193,13 +207,13 @@ static bool s_find_outside (const document_revert_t *self, document_skipped_t *o
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->options.path;
     dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY);
-    dt_diff_range_t range = {.from_index = self->options.index - 1,
-                             .to_index = self->options.index};
+    const document_period_t *write = &self->period;
+    dt_diff_range_t range = {.from_index = write->index - 1, .to_index = write->index};
     dt_result_t *result = NULL;
     // No history has all of a write that may have been in several groups. If the first group has given out
     // its index, that one has at least its own share.
     bool is_known =
-        (self->stamp == 0
+        (write->stamp == 0
              ? dt_client_diff (caller->client, path, &range, &options, &result)
              : dt_client_get (caller->client, dt_text (""), &options, &result)) == DT_SUCCESS;
     options.group = is_known ? result->group : 0;
@@ -218,7 +232,7 @@ static bool s_find_outside (const document_revert_t *self, document_skipped_t *o
         }
     }
     dt_result_free (&result);
-    return is_known && self->stamp == 0;
+    return is_known && !write->is_spread;
 }
 
 // Whether something comes back that is not known to have been moved to a place in the path.
@@ -264,11 +278,12 @@ bool document_revert_say_rest (const document_revert_t *self)
         service_note (
             caller,
             "the earlier %%types cannot be read, so keys that come back may have lost their "
-            "type; check them, and set them with apply%.*s%s",
+            "type; check them, and set them with apply: %.*s%s",
             (int) self->recreated.names.bytes, (const char *) self->recreated.names.data,
             self->recreated.count > NAMES_MAX ? ", ..." : "");
     }
-    if (!protocol_past_time_ms (self->options.index) && s_goes_by_time (self)) {
+    if (!self->period.index && !protocol_past_time_ms (self->period.from) &&
+        s_goes_by_time (self)) {
         caller->note (caller, "mounted subtrees go back to the time of the last write up to that "
                               "index; if it is from a read or a watch, that may be before what "
                               "it showed");
@@ -277,7 +292,7 @@ bool document_revert_say_rest (const document_revert_t *self)
     (void) s_say (self, &self->mounted, "mount points stay, although they did not exist then");
     const bool has_irreversible = s_say (self, &self->irreversible,
                                          "paths that were mounted or unmounted since are left out");
-    if (self->options.is_undo) {
+    if (self->period.index != 0) {
         document_skipped_t outside = {0};
         if (!s_find_outside (self, &outside) && s_may_be_move (self)) {
             caller->note (caller, DOCUMENT_MOVE_NOTE);

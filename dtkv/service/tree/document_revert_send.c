@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/tree/document_apply.h"
 #include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/tree/document_order.h"
@@ -26,6 +27,14 @@ int document_revert_refuse_size (service_caller_t *caller)
                            DT_PATCH_ITEMS_MAX, caller->limits.frame_bytes_max >> 20);
 }
 
+int document_revert_refuse_room (service_caller_t *caller)
+{
+    return service_refuse (caller, SERVICE_TOO_BIG,
+                           "the differences have more than %s; revert smaller subtrees one by one, "
+                           "or use dtctl revert --in-parts",
+                           caller->room->text);
+}
+
 static dt_txn_t *s_build (const document_revert_t *self)
 {
     dt_txn_t *txn = dt_txn_new ();
@@ -37,7 +46,8 @@ static dt_txn_t *s_build (const document_revert_t *self)
             dt_txn_if_modify_index (txn, change->path, change->modify_index);
         }
     }
-    const uint32_t flags = self->is_kept ? DT_PARENTS : 0; // The parent of the path may be gone.
+    // A parent may be gone.
+    const uint32_t flags = self->is_kept || self->options.is_undo ? DT_PARENTS : 0;
     document_step_t step;
     for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
         if (step.after.kind == DT_STATE_ABSENT) {
@@ -124,7 +134,7 @@ static int s_send_parts (const document_revert_t *self, const dt_patch_t *whole,
     if (rc != 0 && *index != 0) {
         self->caller->note (
             self->caller,
-            "only some parts were written; to finish, revert to the same moment again");
+            "only some parts were written; to finish, repeat the command with the same moment");
     }
     return rc;
 }
@@ -161,12 +171,13 @@ static json_t *s_find_former_marks (const document_revert_t *self)
     json_t *marks = NULL;
     const bool reveals = self->caller->reveals;
     self->caller->reveals = false; // Or the past would not be read.
-    for (size_t i = 0; i < self->count && !self->options.is_undo; i++) {
+    for (size_t i = 0; i < self->count; i++) {
         const document_revert_change_t *change = &self->changes[i];
-        if (change->earlier.kind != DT_STATE_KEY || document_is_types (change->path)) {
+        if (change->earlier.kind != DT_STATE_KEY || document_is_types (change->path) ||
+            !client_path_is_within (change->path, self->options.path)) {
             continue;
         }
-        document_secrets_recall (&past, self->options.index);
+        document_secrets_recall (&past, document_period_kept (&self->period, self->period.from));
         document_secrets_recall_key (&past, change->path, change->present.kind != DT_STATE_KEY);
         const bool was_secret = past.marked && document_secrets_covers (&past, change->path);
         if (past.is_blind || past.lacks_marks) {
@@ -219,23 +230,26 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
     *index = 0;
     int rc = self->seen == 0 && self->count == 0 ? document_revert_check_path (self) : 0;
     if (rc == 0 && self->is_kept && !self->options.is_undo) {
-        rc = document_order_check (caller, self->options.path, self->options.index);
+        rc = document_order_check (caller, self->options.path, self->period.from);
     }
     if (rc != 0) {
         return rc;
     }
     if (self->count == 0 && self->options.is_undo) {
-        caller->note (caller, "there is nothing to undo at this path and index");
+        service_note (caller, "there is nothing to undo at this path %s",
+                      self->options.has_end ? "in that period" : "and index");
         return 0;
     }
     if (self->count == 0 || is_dry_run) {
         return 0;
     }
-    json_t *marks = s_find_former_marks (self);
+    json_t *marks = s_find_former_marks (self), *markers = document_revert_markers_find (self);
     rc = self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
     if (*index != 0) {
+        document_revert_markers_void (self, markers);
         s_restore_marks (self, marks);
     }
+    json_decref (markers);
     json_decref (marks);
     return rc;
 }

@@ -10,6 +10,7 @@
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "raft/session/dtkv_path.h"
+#include "transport/protocol/protocol_past.h"
 
 #define NOW  UINT64_MAX
 #define LIST dt_text (PROTOCOL_TYPES_SELF)
@@ -18,7 +19,7 @@
 typedef struct {
     document_revert_t *revert;
     dt_bytes_t prefix;
-    protocol_types_t before, after, now; // `after` is the state that the write to undo left.
+    protocol_types_t before, after, now; // `after` is the state that the writes to undo left.
     json_t *parts;                       // The modify index of each present `%types` key.
     json_t *part_values;                 // The value of each of those keys.
     dt_buffer_t path;                    // Scratch space.
@@ -74,8 +75,7 @@ void document_revert_types_note (document_revert_t *self, const dt_diff_item_t *
     const bool is_top = item->path.bytes == self->options.path.bytes;
     const bool has_lost = document_map_get (self->lost_parents, prefix);
     const bool is_partly_undone = self->options.is_undo && !s_goes_back_whole (self, prefix);
-    const bool is_newer = self->options.is_undo && item->has_after &&
-                          (self->stamp || item->after.meta.modify_index > self->options.index);
+    const bool is_newer = self->options.is_undo && document_revert_undo_is_newer (self, item);
     if (!is_top && document_is_types (item->path) && (has_lost || is_partly_undone || is_newer)) {
         document_map_set (&self->directories, prefix, json_true ());
         return;
@@ -114,10 +114,8 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
     dt_diff_item_t item;
     *node = (dt_node_t){0};
     dt_result_free (&self->result);
-    const uint64_t stamp = self->revert->stamp;
-    const dt_versions_diff_t since = {.index = stamp ? stamp - (self->revert->options.index - index)
-                                                     : index};
-    const int kept = index == NOW
+    const dt_versions_diff_t since = {.index = document_period_kept (&self->revert->period, index)};
+    const int kept = index == NOW || protocol_past_is_marked (index)
                          ? DT_NOT_FOUND
                          : dt_client_versions_diff (client, path, since, &options, &self->result);
     self->is_trimmed = kept == DT_COMPACTED;
@@ -149,7 +147,8 @@ static int s_reserve (const s_merge_t *self, size_t more)
     if (revert->caller->reserve && bytes > BYTES_MAX) {
         return DT_TOO_BIG;
     }
-    const size_t cost = document_entries_cost (revert->seen, revert->seen_bytes);
+    const size_t cost =
+        document_entries_cost (revert->seen, revert->seen_bytes) + revert->undo.cost;
     return service_reserve (revert->caller, cost + bytes * CONFIG_COST_TYPES_BYTE) ? DT_BUSY : 0;
 }
 
@@ -190,26 +189,21 @@ static void s_pass (void *user, size_t part, const void *json, size_t bytes)
     document_revert_add (self->revert, &item);
 }
 
-// Whether a key has been written since the write to undo. Returns a code of the client.
+// Whether a key has got another value since the writes to undo. Returns a code of the client.
 static int s_is_newer (s_merge_t *self, dt_bytes_t path, bool *is_newer)
 {
-    const document_revert_t *revert = self->revert;
-    if (revert->stamp == 0) {
-        dt_node_t node;
-        const int code = s_get (self, path, NOW, &node);
-        *is_newer = node.meta.modify_index > revert->options.index;
-        return code;
+    dt_node_t then, now;
+    const int was = s_get (self, path, self->revert->period.to, &then);
+    if (was != DT_SUCCESS && was != DT_NOT_FOUND) {
+        return was;
     }
-    const dt_call_options_t options = revert->caller->options (revert->caller, 0);
-    const dt_versions_diff_t since = {.index = revert->stamp, .reports_lost = true};
-    dt_iterator_t items;
-    dt_diff_item_t item;
-    dt_result_free (&self->result);
-    const int code =
-        dt_client_versions_diff (revert->caller->client, path, since, &options, &self->result);
-    *is_newer = code == DT_SUCCESS && dt_result_diff (self->result, &items, NULL) &&
-                dt_diff_item_next (&items, &item) && item.path.bytes == path.bytes &&
-                item.has_after;
+    dt_result_t *first = self->result;
+    self->result = NULL;
+    const int code = s_get (self, path, NOW, &now);
+    *is_newer = code == DT_SUCCESS &&
+                (was != code || dtkv_bytes_compare (then.value.data, then.value.bytes,
+                                                    now.value.data, now.value.bytes) != 0);
+    dt_result_free (&first);
     return code;
 }
 
@@ -312,7 +306,8 @@ static int s_merge_order (s_merge_t *self)
 
 static int s_merge_names (s_merge_t *self)
 {
-    if (s_is_in (self->revert->options.path, self->prefix)) {
+    if (self->revert->options.path.bytes > 0 &&
+        s_is_in (self->revert->options.path, self->prefix)) {
         document_types_merge_order (&self->now, &self->before, s_takes_place, self);
         return s_merge_name (self, document_segment (self->revert->options.path));
     }
@@ -365,8 +360,7 @@ static bool s_existed (s_merge_t *self)
         existed |= json_is_true (json_object_iter_value (at));
     }
     dt_node_t node;
-    return existed || (s_get (self, document_directory (self->prefix),
-                              self->revert->options.index - self->revert->options.is_undo,
+    return existed || (s_get (self, document_directory (self->prefix), self->revert->period.from,
                               &node) == DT_SUCCESS &&
                        node.flags & DT_NODE_DIRECTORY);
 }
@@ -437,10 +431,8 @@ static int s_merge (document_revert_t *revert, dt_bytes_t prefix, const json_t *
     s_merge_t self = {.revert = revert, .prefix = prefix};
     int code = s_read (&self, NOW, &self.now);
     const bool has_present = code == DT_SUCCESS && !self.is_malformed;
-    code =
-        code ? code : s_read (&self, revert->options.index - revert->options.is_undo, &self.before);
-    code = code || !revert->options.is_undo ? code
-                                            : s_read (&self, revert->options.index, &self.after);
+    code = code ? code : s_read (&self, revert->period.from, &self.before);
+    code = code || !revert->options.is_undo ? code : s_read (&self, revert->period.to, &self.after);
     const bool is_read = code == DT_SUCCESS && !self.is_malformed;
     // A directory that is only on the way needs no earlier types, unless it is created.
     const bool is_missed =
@@ -476,8 +468,8 @@ int document_revert_types_move_back (document_revert_t *revert, dt_bytes_t sourc
     for (bool is_first = true; rc == 0 && source.bytes > 0 && target.bytes > 0; is_first = false) {
         const dt_bytes_t prefix = document_prefix (source);
         s_merge_t self = {.revert = revert, .prefix = document_prefix (target)};
-        int code = s_read (&self, revert->options.index - 1, &self.before);
-        code = code ? code : s_read (&self, revert->options.index, &self.after);
+        int code = s_read (&self, revert->period.from, &self.before);
+        code = code ? code : s_read (&self, revert->period.to, &self.after);
         // What the write has added to the target's types came with the key.
         const bool is_read = code == DT_SUCCESS && !self.is_malformed;
         if (is_first) {
@@ -513,6 +505,10 @@ static int s_note_missing (document_revert_t *revert, dt_bytes_t prefix)
     if (code == DT_NOT_FOUND) {
         document_map_set (&revert->missing, prefix, json_true ());
         s_add_child (revert, path, true, false);
+    } else if (code == DT_SUCCESS && revert->options.is_undo && !(node.flags & DT_NODE_DIRECTORY)) {
+        rc = service_refuse_at (
+            revert->caller, SERVICE_IN_THE_WAY, path,
+            "is a key now, so nothing was written; undo the later changes first");
     } else if (code != DT_SUCCESS && !s_is_out_of_reach (code)) {
         rc = revert->caller->fail (revert->caller, path, code, self.result);
     }
@@ -620,10 +616,10 @@ int document_revert_types_finish (document_revert_t *self)
         }
     }
     self->count = count;
-    if (rc != 0 || self->options.path.bytes == 0 || document_is_types (self->options.path)) {
+    if (rc != 0 || document_is_types (self->options.path)) {
         return rc;
     }
-    rc = s_note_top (self);
+    rc = self->options.path.bytes > 0 ? s_note_top (self) : 0;
     json_t *map = self->children; // It grows at its end meanwhile, so the loop reaches each parent.
     for (void *at = json_object_iter (map); at && !rc; at = json_object_iter_next (map, at)) {
         rc = s_note_missing (self, document_map_name (at));

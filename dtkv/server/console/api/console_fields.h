@@ -11,9 +11,9 @@
 typedef struct {
     const char *name;
     void (*run) (console_call_t *call);
-    int variant;           // Becomes call->variant, and tells apart the actions that share `run`.
-    unsigned required;     // So many of the first fields must be present.
-    const char *fields[9]; // All that are allowed, including "do". They end with NULL.
+    int variant;            // Becomes call->variant, and tells apart the actions that share `run`.
+    unsigned required;      // So many of the first fields must be present.
+    const char *fields[11]; // All that are allowed, including "do". They end with NULL.
 } console_action_t;
 
 // Read the body of a POST that takes no parameters, and answer with the action that it names.

@@ -1,4 +1,4 @@
-// console_revert - takes a subtree back to an earlier state, or undoes one write.
+// console_revert - takes a subtree back to an earlier state, or undoes the writes of a period.
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -36,8 +36,7 @@ static void s_carry_out (console_caller_t *caller, document_revert_t *revert, bo
         return;
     }
     uint64_t index;
-    if ((is_dry_run && document_revert_check_directories (revert) != 0) ||
-        (!is_dry_run && !console_once_claim (caller->call)) ||
+    if ((!is_dry_run && !console_once_claim (caller->call)) ||
         document_revert_send (revert, is_dry_run, &index) != 0) {
         return;
     }
@@ -64,7 +63,7 @@ static void s_carry_out (console_caller_t *caller, document_revert_t *revert, bo
 static bool s_take_moment (console_call_t *call, uint64_t *index)
 {
     if (!json_object_get (call->body, "index") == !json_object_get (call->body, "time")) {
-        return console_invalid (call, "revert needs either the field index or the field time");
+        return console_invalid (call, "give either the field index or the field time");
     }
     if (!console_fields_number (call, "index", 0, PROTOCOL_PAST_INDEX - 1, index) ||
         !console_moment_field (call, "time", index)) {
@@ -72,6 +71,20 @@ static bool s_take_moment (console_call_t *call, uint64_t *index)
     }
     console_moment_answer (call, *index);
     return true;
+}
+
+// The field `to` is a time or an index. Without it, an undo is of one write.
+static bool s_take_end (console_call_t *call, document_revert_options_t *options)
+{
+    const json_t *to = json_object_get (call->body, "to");
+    options->has_end = to && !json_is_null (to);
+    if (!options->has_end) {
+        return !options->is_undo || !protocol_past_time_ms (options->index) ||
+               console_invalid (call, "an undo with the field time needs the field to");
+    }
+    return json_is_string (to)
+               ? console_moment_field (call, "to", &options->end)
+               : console_fields_number (call, "to", 1, PROTOCOL_PAST_INDEX - 1, &options->end);
 }
 
 static void s_revert (console_call_t *call)
@@ -82,9 +95,8 @@ static void s_revert (console_call_t *call)
     uint64_t is_dry_run = 0, skips_lost = 0, removes_moved = 0, reveals = 0;
     dt_bytes_t expected = {0};
     console_caller_t caller = {0};
-    if ((is_undo || console_call_names_target (call, true)) &&
-        (is_undo ? console_fields_number (call, "index", 1, UINT64_MAX, &options.index)
-                 : s_take_moment (call, &options.index)) &&
+    if (s_take_moment (call, &options.index) && s_take_end (call, &options) &&
+        ((is_undo && !options.has_end) || console_call_names_target (call, true)) &&
         console_fields_text (call, "message", &options.message) &&
         console_check_message (call, options.message) &&
         console_fields_text (call, "expect", &expected) &&
@@ -113,8 +125,9 @@ void console_log_post (console_call_t *call)
         {"undo",
          s_revert,
          true,
-         2,
-         {"do", "index", "message", "dry_run", "skip_lost", "remove_moved", "reveal", "expect"}},
+         1,
+         {"do", "index", "time", "to", "message", "dry_run", "skip_lost", "remove_moved", "reveal",
+          "expect"}},
         {0},
     };
     console_fields_run (call, actions);

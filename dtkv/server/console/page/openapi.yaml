@@ -367,7 +367,7 @@ paths:
           schema: {type: string}
         - name: reach
           in: query
-          description: List no writes, but return `past_from_ms`.
+          description: List no writes, but return `past_from_ms` and `now_ms`.
           schema: {type: boolean}
       responses:
         '200':
@@ -377,7 +377,7 @@ paths:
     post:
       operationId: revert
       tags: [documents]
-      summary: Take a subtree back to a time or an index, or undo one write
+      summary: Take a subtree back to a time or an index, or undo only some writes
       parameters: [{$ref: '#/components/parameters/root'}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LogAction'}}}}
       responses:
@@ -1645,7 +1645,10 @@ components:
       properties:
         do: {type: string, enum: [revert, undo]}
         index: {type: integer, format: int64}
-        time: {type: string, description: 'For a revert, in place of `index`: a time such as `2027-01-06T14:02:00Z` or `20m ago`.'}
+        time: {type: string, description: 'In place of `index`: a time such as `2027-01-06T14:02:00Z` or `20m ago`. An undo then needs `to`.'}
+        to:
+          description: Makes an undo take back the writes after `index` or `time`, and up to this time or index.
+          oneOf: [{type: string}, {type: integer, format: int64}]
         message: {type: string}
         dry_run: {type: boolean}
         reveal: {type: boolean, description: Include the values that are marked as secret.}
@@ -1692,6 +1695,7 @@ components:
         next: {type: integer, format: int64, nullable: true}
         next_until: {type: string, nullable: true, description: 'With `since`: pass it as `until` for the older writes.'}
         past_from_ms: {type: integer, format: int64, nullable: true, description: 'With `reach`: the earliest time that one replica of the path can answer for.'}
+        now_ms: {type: integer, format: int64, description: 'With `reach`: the time by the clock of the node.'}
         items: {type: array, items: {$ref: '#/components/schemas/LogItem'}}
     LogItem:
       type: object
@@ -1705,6 +1709,28 @@ components:
         complete: {type: boolean}
         changes: {type: array, items: {$ref: '#/components/schemas/Change'}}
         more: {type: boolean}
+        revert_to:
+          type: object
+          nullable: true
+          description: The moment just before this write, as the one field that a revert takes. If it is null, use the index of the next item.
+          properties:
+            index: {type: integer, format: int64}
+            time: {type: string}
+        counts:
+          type: object
+          description: How many keys and directories the write changed, without `%types`. It may be missing if `more` is true.
+          required: [created, changed, removed, renamed]
+          properties:
+            created: {type: integer, format: int64}
+            changed: {type: integer, format: int64}
+            removed: {type: integer, format: int64}
+            renamed: {type: integer, format: int64}
+            rename:
+              type: object
+              description: The old and the new path, if all that was renamed is one key or directory.
+              properties:
+                from: {type: string}
+                to: {type: string}
     Past:
       type: object
       description: Rates are per second. For several topics, they are sums, and `lag` is the largest.

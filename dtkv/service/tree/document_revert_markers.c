@@ -1,0 +1,234 @@
+// document_revert_markers - keeps a transaction that a revert takes back from counting as done.
+//
+// Its `once` marker loses its digest, so a repetition is refused. A marker is written by the same log entry as
+// the rest of its transaction, or else by another share of one decision. Numbered markers stay as they are,
+// because their clients have been answered and have gone on.
+
+#include "dtkv/client/calls/client_list.h"
+#include "dtkv/client/wire/client_paths.h"
+#include "dtkv/core/ops/dtkv_own.h"
+#include "dtkv/service/service_retry.h"
+#include "dtkv/service/tree/document_revert_parts.h"
+#include "dtkv/service/tree/document_stored.h"
+#include "dtkv/service/txn_marker.h"
+#include "transport/protocol/protocol_index.h"
+#include "transport/protocol/protocol_past.h"
+#include "transport/protocol/protocol_stamp.h"
+
+enum { FIELD_VALUE, FIELD_INDEX, FIELD_TIME_MS };
+
+// Each json_t is an owned map, or NULL while it is empty.
+typedef struct {
+    const document_revert_t *revert;
+    json_t *markers;            // For each path, an array of the fields above.
+    json_t *indexes;            // Those of the markers, each with whether that write is taken back.
+    json_t *decisions;          // Of the writes that are taken back and span groups.
+    uint64_t first_ms, last_ms; // Between these times, writes that may span groups are taken back.
+    json_t *places;             // The directories of markers, each with whether its log was read.
+    json_t *tied;               // The markers that such a log has shown in one of those decisions.
+    dt_result_t *result;        // Of the last request.
+} s_search_t;
+
+static dt_bytes_t s_number (const uint64_t *number)
+{
+    return dt_bytes (number, sizeof *number);
+}
+
+static uint64_t s_field (const json_t *marker, size_t field)
+{
+    return (uint64_t) json_integer_value (json_array_get (marker, field));
+}
+
+// --- finding markers -----------------------------------------------------------------------------
+
+// False only if a marker is certain to be from outside the period.
+static bool s_may_be_in (const document_period_t *period, const dt_node_t *marker)
+{
+    const uint64_t from_ms = protocol_past_time_ms (period->from);
+    const uint64_t to_ms = protocol_past_time_ms (period->to);
+    const uint64_t from = period->from & ~PROTOCOL_PAST_INDEX,
+                   to = period->to & ~PROTOCOL_PAST_INDEX;
+    const uint64_t index = marker->meta.modify_index, time_ms = marker->meta.modify_time_ms;
+    return (from_ms ? time_ms + PROTOCOL_SKEW_MS > from_ms
+                    : index > from || protocol_index_is_far (index, from)) &&
+           (to_ms ? time_ms <= to_ms + PROTOCOL_SKEW_MS
+                  : to == 0 || index <= to || protocol_index_is_far (index, to));
+}
+
+// Returns a code of the client. A directory that is missing has no markers.
+static int s_list (s_search_t *self, dt_bytes_t directory)
+{
+    service_caller_t *caller = self->revert->caller;
+    const dt_call_options_t options = caller->options (caller, DT_RECURSIVE | DT_META);
+    dt_list_t *list = client_list_open (caller->client, directory, 0, &options);
+    dt_buffer_t path = {};
+    dt_list_item_t item;
+    int code;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+        const dt_node_t *node = &item.node;
+        if (node->flags & DT_NODE_TEMPORARY && node->value.bytes == TXN_DIGEST_DIGITS &&
+            txn_marker_is_value (node->value) && s_may_be_in (&self->revert->period, node)) {
+            document_map_set (&self->markers, document_whole_path (&path, directory, item.name),
+                              json_pack ("[s%, I, I]", node->value.data, node->value.bytes,
+                                         (json_int_t) node->meta.modify_index,
+                                         (json_int_t) node->meta.modify_time_ms));
+            document_map_set (&self->indexes, s_number (&node->meta.modify_index), json_false ());
+        }
+    }
+    dt_list_close (&list);
+    dt_buffer_deinit (&path);
+    return code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR ? DT_SUCCESS : code;
+}
+
+// List the directory `once` that has this prefix, or a directory in it.
+static int s_list_once (s_search_t *self, dt_bytes_t prefix, dt_bytes_t name)
+{
+    dt_buffer_t path = {};
+    dt_buffer_append (&path, prefix.data, prefix.bytes);
+    dt_buffer_printf (&path, TXN_MARKERS_PATH "%s", name.bytes ? "." : "");
+    dt_buffer_append (&path, name.data, name.bytes);
+    const dt_bytes_t whole = dt_bytes (path.data, path.bytes);
+    const int code = client_path_is_within (whole, self->revert->options.path)
+                         ? DT_SUCCESS
+                         : s_list (self, whole);
+    dt_buffer_deinit (&path);
+    return code;
+}
+
+// A team may list only its own directory in `once`, which has the name of its principal.
+static void s_list_own (s_search_t *self)
+{
+    service_caller_t *caller = self->revert->caller;
+    const dt_call_options_t options = caller->options (caller, 0);
+    dt_node_t name;
+    dt_result_free (&self->result);
+    if (dt_client_get (caller->client, dt_text (DTKV_OWN_PATH), &options, &self->result) ==
+            DT_SUCCESS &&
+        dt_result_node (self->result, &name) && name.value.bytes > 0) {
+        (void) s_list_once (self, dt_text (""), name.value);
+    }
+}
+
+// Look in the subtree, and in `once` beside it and beside each directory above it. Returns whether each place
+// has answered or is forbidden.
+static bool s_find (s_search_t *self)
+{
+    const dt_bytes_t top = self->revert->options.path;
+    int code = s_list (self, top);
+    bool is_whole = code == DT_SUCCESS || code == DT_DENIED;
+    for (dt_bytes_t at = top; at.bytes > 0; at = document_directory (document_prefix (at))) {
+        code = s_list_once (self, document_prefix (at), dt_text (""));
+        is_whole &= code == DT_SUCCESS || code == DT_DENIED;
+    }
+    for (dt_bytes_t at = top; code != DT_SUCCESS && at.bytes > 0;
+         at = document_directory (document_prefix (at))) {
+        (void) s_list_once (self, dt_text (""), document_segment (at));
+    }
+    if (code != DT_SUCCESS) {
+        s_list_own (self);
+    }
+    return is_whole;
+}
+
+// --- telling whose they are ----------------------------------------------------------------------
+
+static bool s_take_write (void *user, const dt_version_t *change, const client_past_write_t *write)
+{
+    s_search_t *self = user;
+    if (document_map_get (self->indexes, s_number (&change->index))) {
+        document_map_set (&self->indexes, s_number (&change->index), json_true ());
+    }
+    if (write->home != 0) {
+        document_map_set (&self->decisions, s_number (&write->decision), json_true ());
+    }
+    if (write->home != 0 || self->revert->period.is_kept) {
+        self->first_ms = change->time_ms < self->first_ms ? change->time_ms : self->first_ms;
+        self->last_ms = change->time_ms > self->last_ms ? change->time_ms : self->last_ms;
+    }
+    return true;
+}
+
+static bool s_take_marker (void *user, const dt_version_t *change, const client_past_write_t *write)
+{
+    s_search_t *self = user;
+    if (write->home != 0 && document_map_get (self->decisions, s_number (&write->decision))) {
+        document_map_set (&self->tied, change->path, json_true ());
+    }
+    return true;
+}
+
+// If the log of its directory cannot tell, a marker in another group goes by its time.
+static bool s_is_taken_back (s_search_t *self, dt_bytes_t path, const json_t *marker)
+{
+    const uint64_t index = s_field (marker, FIELD_INDEX), time_ms = s_field (marker, FIELD_TIME_MS);
+    if (json_is_true (document_map_get (self->indexes, s_number (&index)))) {
+        return true;
+    }
+    if (time_ms + PROTOCOL_SKEW_MS < self->first_ms || time_ms > self->last_ms + PROTOCOL_SKEW_MS) {
+        return false;
+    }
+    const document_period_t *period = &self->revert->period;
+    if (period->is_kept) {
+        return protocol_index_is_far (index, period->from);
+    }
+    const dt_bytes_t place = document_directory (document_prefix (path));
+    if (!document_map_get (self->places, place)) {
+        const document_period_t since = {.from = DT_AT_TIME (self->first_ms - PROTOCOL_SKEW_MS)};
+        const int code = document_period_each (&since, self->revert->caller, place, DT_KEYS_ONLY,
+                                               s_take_marker, self, &self->result);
+        document_map_set (&self->places, place, json_boolean (code == DT_SUCCESS));
+    }
+    return json_is_false (document_map_get (self->places, place)) ||
+           document_map_get (self->tied, path);
+}
+
+json_t *document_revert_markers_find (const document_revert_t *revert)
+{
+    s_search_t self = {revert, .first_ms = UINT64_MAX};
+    if (!s_find (&self)) {
+        service_note (revert->caller, "some markers of `once` cannot be listed now, so a "
+                                      "transaction that is taken back may still count as done");
+    }
+    const bool has_log =
+        self.markers &&
+        document_period_each (&revert->period, revert->caller, revert->options.path, DT_KEYS_ONLY,
+                              s_take_write, &self, &self.result) == DT_SUCCESS;
+    json_t *found = nullptr, *all = self.markers;
+    for (void *at = json_object_iter (all); at; at = json_object_iter_next (all, at)) {
+        const json_t *marker = json_object_iter_value (at);
+        if (!has_log || s_is_taken_back (&self, document_map_name (at), marker)) {
+            document_map_set (&found, document_map_name (at),
+                              json_incref (json_array_get (marker, FIELD_VALUE)));
+        }
+    }
+    json_t *maps[] = {self.markers, self.indexes, self.decisions, self.places, self.tied};
+    for (size_t i = 0; i < sizeof maps / sizeof (json_t *); i++) {
+        json_decref (maps[i]);
+    }
+    dt_result_free (&self.result);
+    return found;
+}
+
+// A marker that has changed or gone since it was listed is left alone.
+void document_revert_markers_void (const document_revert_t *revert, json_t *markers)
+{
+    service_caller_t *caller = revert->caller;
+    document_skipped_t failed = {};
+    int code = DT_SUCCESS;
+    for (void *at = json_object_iter (markers); at; at = json_object_iter_next (markers, at)) {
+        if (!service_may_pass (code)) { // An outage is not waited for once for each marker.
+            dt_txn_t *txn = txn_marker_void (
+                document_map_name (at), dt_text (json_string_value (json_object_iter_value (at))));
+            const dt_call_options_t options = caller->write_options (caller);
+            code = dt_client_transaction (caller->client, txn, &options, nullptr);
+            dt_txn_destroy (&txn);
+        }
+        if (code != DT_SUCCESS) {
+            document_skipped_add (&failed, document_map_name (at));
+        }
+    }
+    (void) document_skipped_say (&failed, caller,
+                                 "some markers of `once` could not be written, so their "
+                                 "transactions still count as done; remove those markers");
+    dt_buffer_deinit (&failed.names);
+}

@@ -1,0 +1,307 @@
+"""An undo takes back some writes and keeps the later ones, and no way back revives anything."""
+
+from __future__ import annotations
+
+import json
+import os
+import time
+from datetime import datetime, timezone
+from typing import Any
+
+import lib
+from helpers.access import Guarded
+from helpers.console import JSON, Http, bearer, new_token
+from helpers.http_api import PORT, Api
+from lib import Node, Workspace, check, check_equal
+
+SHOP = {"name": "shop", "orders": {"z": 1, "a": {"paid": True}, "pin": "1234"}, "tags": ["x", 2]}
+
+
+def now() -> str:
+    """A time that is in another millisecond than the writes before and after it."""
+    time.sleep(0.02)
+    moment = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    time.sleep(0.02)
+    return moment
+
+
+def run(node: Node, line: str, code: int = 0) -> lib.Ran:
+    return node.ctl(*line.split(), code=code)
+
+
+def write(node: Node, line: str) -> int:
+    return int(run(node, f"{line} -o json").record()["index"])
+
+
+def apply(node: Node, path: str, document: Any, *flags: str) -> None:
+    text = json.dumps(document).encode()
+    node.ctl("apply", "-", "--format", "json", "--to", path, *flags, stdin=text)
+
+
+def holds(node: Node, path: str, document: Any) -> None:
+    """With the types and the order of names."""
+    found = json.loads(run(node, f"export {path} --format json").out)
+    check_equal(json.dumps(found), json.dumps(document))
+
+
+def test_removed_orders_come_back_beside_the_new_ones(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    layouts = {
+        "plain": [],
+        "kept": ["versions kept --count 9"],
+        "moved": ["move-subtree moved --to 2"],
+        "inner": ["move-subtree inner.orders --to 2"],
+        "deep": ["move-subtree deep.orders.a --to 3"],
+    }
+    for top, commands in layouts.items():
+        apply(node, top, SHOP)
+        for line in f"secret {top}.orders.pin", *commands:
+            run(node, line)
+        for flags in "", "--in-parts", "-m why":
+            for way in "period", "write":
+                began = now()
+                removal = write(node, f"rm -ry {top}.orders")
+                ended = now()
+                apply(node, f"{top}.orders", {"zz": 2.5})
+                run(node, f"put {top}.name {way}")
+                when = f"{began} --to {ended}" if way == "period" else removal
+                undo = f"revert {top} {when} --undo {flags}"
+                check(f"+ {top}.orders.z" in run(node, f"{undo} -n").lines, undo)
+                run(node, f"get {top}.orders.z", 3)
+                run(node, undo)
+                holds(node, top, {**SHOP, "name": way, "orders": {**SHOP["orders"], "zz": 2.5}})
+                types = json.loads(run(node, f"get {top}.orders.%types").out)
+                check_equal(types["secret"], ["pin"], undo)
+                check("nothing to undo" in run(node, undo).err, "a repetition does nothing")
+                run(node, f"rm {top}.orders.zz")
+
+
+def test_keys_that_changed_again_are_named_and_nothing_is_written(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    apply(node, "s", {"a": 1, "b": 1, "c": 1, "back": 1, "swap": 1, "d": {"k": 1}})
+    began = now()
+    apply(node, "s", {"a": 2, "b": 2, "back": 2, "swap": {"k": 1}, "d": {}, "l": [1]}, "--prune")
+    run(node, "put s.back 1")
+    ended = now()
+    for line in "s.b 3", "s.c 3", "s.back 3", "s.swap.later 1", "s.l.1 x":
+        run(node, f"put {line}")
+    before = run(node, "ls -Rv s").text
+    for flags in "", "-n", "--in-parts":
+        said = run(node, f"revert s {began} --undo --to {ended} {flags}", 4).err
+        check("because s.b, s.c, s.l.1, s.swap.later (4 in all) were" in said, said)
+    api = Api(node)
+    undo = {"do": "undo", "time": began, "to": ended}
+    check("s.b, s.c" in api(409, "POST log/s", undo)["detail"], "over HTTP")
+    check_equal(run(node, "ls -Rv s").text, before)
+
+    for line in "rm -ry s.d", "put s.d key", "put s.b 2", "rm s.c", "rm s.swap.later", "rm s.l.1":
+        run(node, line)
+    apply(node, "s", {"b": 2})
+    check("s.d is a key now" in run(node, f"revert s {began} --undo --to {ended} -n", 4).err, "d")
+    run(node, "rm s.d")
+    token = api(200, "POST log/s", {**undo, "dry_run": True})["token"]
+    api(200, "POST log/s", {**undo, "expect": token})
+    found = json.loads(run(node, "export s --format json").out)
+    check_equal(found, {"a": 1, "b": 1, "c": 1, "back": 3, "swap": 1, "d": {"k": 1}})
+    api(400, "POST log/s", {"do": "undo", "time": began})
+    api(400, "POST log/s", {"do": "revert", "time": began, "to": ended})
+    for line in f"{began} --undo", f"{began} --to {ended}", f"{ended} --undo --to {began}":
+        run(node, f"revert s {line}", 2)
+
+
+def test_a_period_may_be_given_by_indexes_and_come_from_kept_versions(workspace: Workspace) -> None:
+    node = workspace.node()
+    run(node, "versions kept --count 9")
+    for top in "plain", "kept":
+        first = write(node, f"put -p {top}.first 1")
+        run(node, f"put -p {top}.new.bad 1")
+        last = write(node, f"rm {top}.first")
+        later = write(node, f"put {top}.new.later 1")
+        if top == "kept":
+            run(node, f"forget {later}")
+        run(node, f"revert {top} {first} --undo --to {last}")
+        holds(node, top, {"first": "1", "new": {"later": "1"}})
+
+
+def test_renames_go_back_also_from_outside_the_path(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    run(node, "mount far 2")
+    apply(node, "shop", SHOP)
+    for source in "near.d", "far.d":
+        apply(node, source, {"n": 1, "l": [True]})
+        for way in "period", "write":
+            began = now()
+            index = write(node, f"mv {source} shop.in")
+            if way == "period":
+                run(node, "mv shop.in shop.on")
+                run(node, "mv shop.orders shop.old")
+            when = f"{began} --to {now()}" if way == "period" else index
+            run(node, f"put shop.name {way}")
+            run(node, f"revert shop {when} --undo")
+            holds(node, source, {"n": 1, "l": [True]})
+            holds(node, "shop", {**SHOP, "name": way})
+    index = write(node, "mv shop.orders shop.old")
+    run(node, "secret shop.old.pin")
+    run(node, f"revert . {index} --undo")
+    check_equal(json.loads(run(node, "get shop.orders.%types").out)["secret"], ["pin"])
+
+
+def test_one_write_is_undone_in_whichever_group_it_was(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3", history_bytes_max="128KiB")
+    run(node, "mount -p s.a 2")
+    run(node, "mount s.b 3")
+    writes = [write(node, f"put s.{path} 1") for path in ("a.k", "own", "b.k")]
+    both = node.ctl("txn", "then put s.a.t 1", "put s.b.t 1", "-o", "json").records()[0]["index"]
+    writes += [both, *(write(node, f"put s.{path} 1") for path in ("a.later", "later"))]
+    node.restart()
+    left = ["a.k", "own", "b.k", "a.t", "b.t", "a.later", "later"]
+    for index, gone in zip(writes, (["a.k"], ["own"], ["b.k"], ["a.t", "b.t"])):
+        now()
+        run(node, f"revert s {index} --undo")
+        left = [path for path in left if path not in gone]
+        keys = [line for line in run(node, "ls -Rk s").lines if line not in ("a", "b")]
+        check_equal(keys, sorted(left))
+    run(node, f"revert s {writes[-1] + 100000} --undo", 2)
+
+
+def test_the_log_names_the_moment_before_each_write(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3", console=PORT)
+    began = now()
+    apply(node, "shop", SHOP)
+    run(node, "move-subtree shop --to 2")
+    run(node, "move-subtree shop.orders --to 3")
+    for number in range(8):
+        run(node, f"put shop.orders.pin {number}")
+        before = run(node, "export shop --format json").text
+        run(node, "rm -ry shop")
+        removal = run(node, f"log shop --since {began} -n 1 -o json").records()
+        check(len(removal) > 10, "all groups' shares are one write")
+        (moment,) = {each["revert_to"] for each in removal}
+        check(run(node, f"log shop --since {began}").lines[0].endswith(moment), "for people too")
+        run(node, f"revert shop {moment}")
+        check_equal(run(node, "export shop --format json").text, before)
+        run(node, f"move-subtree {('shop', 'shop.orders')[number % 2]} --to 2")
+
+    api = Api(node)
+    for number in range(40):  # Many of them share a millisecond.
+        Http(node).put("/v1/keys/fast", str(number).encode())
+    items, until = [], ""
+    while until is not None:
+        page = api(200, f"GET log/fast?since={began}&limit=7{until and '&until=' + until}")
+        items, until = items + page["items"], page["next_until"]
+    check_equal(len(items), 40)
+    for item in items[:-1]:
+        (moment,) = item["revert_to"].values()
+        value = Http(node).get(f"/v1/keys/fast?at={moment}").body.decode()
+        check_equal(value, item["changes"][0]["before"]["text"])
+
+
+def test_a_diff_lists_only_what_differs(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    for top in "one", "two":
+        apply(node, top, {"again": "x", "back": "x", "d": {"k": 1}, "real": "x", "same": 1})
+        run(node, f"put {top}.live x --ttl 1h")
+        index, then = write(node, f"put {top}.mark x"), now()
+        for line in "put {}.same 1", "rm {}.again", "put {}.back y", "mv {0}.d {0}.e":
+            run(node, line.format(top))
+        if top == "two":
+            run(node, "move-subtree two --to 2")
+        for line in "put {}.again x", "put {}.back x", "mv {0}.e {0}.d", "put {}.live x --ttl 2h":
+            run(node, line.format(top))
+        run(node, f"put {top}.real y")
+        for when in index, then, f"{then} {now()}":
+            check_equal(run(node, f"diff {top} {when}").lines, [f"~ {top}.real\tx\ty"])
+            check_equal(run(node, f"diff {top} {when} -k").lines, [f"~ {top}.real"])
+        for when in index, then:
+            check_equal(run(node, f"get {top}.back --at {when}").lines, ["x"])
+
+
+def test_only_the_transactions_that_are_taken_back_stop_counting(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console=PORT)
+    api = Api(node)
+
+    def pay(status: int, marker: str, path: str) -> Any:
+        body = {"once": marker, "then": [{"do": "put", "path": path, "value": "1"}]}
+        return api(status, "POST transaction", body)
+
+    run(node, "mount far 2")
+    for top in "shop", "far":
+        for place in f"{top}/once", f"once/{top}", "once":
+            for way in "revert", "undo":
+                marker = f"{place}/{top}-{way}-{len(place)}"
+                run(node, f"mkdir -p {top}.paid")
+                run(node, "mkdir -p other")
+                pay(200, f"{marker}-early", f"{top}/paid/early")
+                began = now()
+                pay(200, marker, f"{top}/paid/bad")
+                pay(200, f"{marker}-other", "other/k")
+                numbered = f"/v1/keys/{top}/paid/n?once={marker}-numbered&sequence=1"
+                Http(node).put(numbered, b"1")
+                ended = now()
+                pay(200, f"{marker}-late", f"{top}/paid/late")
+                undo = f"--undo --to {ended}" if way == "undo" else ""
+                run(node, f"revert {top}.paid {began} {undo} -n")
+                check(pay(200, marker, f"{top}/paid/bad")["repeated"], "a dry run voids nothing")
+                run(node, f"revert {top}.paid {began} {undo}")
+                pay(409, marker, f"{top}/paid/bad")
+                pay(200 if undo else 409, f"{marker}-late", f"{top}/paid/late")
+                check(pay(200, f"{marker}-early", f"{top}/paid/early")["repeated"], marker)
+                check(pay(200, f"{marker}-other", "other/k")["repeated"], marker)
+                check(Http(node).put(numbered, b"1").json()["repeated"], "numbered ones stay")
+                run(node, f"rm -ry {top}.paid")
+
+
+def test_a_team_undoes_with_its_own_key(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, console=PORT)
+    key = os.path.join(workspace.path, "shop.key")
+    guarded.run("key", "new", key, "--name", "shop", "--cluster", guarded.cluster_key)
+    guarded.admin("team", "add", "shop", key, "--dir=sales")
+    guarded.await_rule("shop")
+
+    def pay() -> int:
+        body = {"once": "once/shop/1", "then": [{"do": "put", "path": "sales/paid", "value": "1"}]}
+        headers = {"Content-Type": JSON, "Authorization": bearer(key)}
+        http = Http(guarded.cluster.nodes[1])
+        return http.ask("POST", "/v1/transaction", json.dumps(body).encode(), headers).status
+
+    guarded.ask(key, "put", "-p", "sales.orders.1", "old")
+    began = now()
+    guarded.ask(key, "rm", "-ry", "sales.orders")
+    check_equal(pay(), 200)
+    ended = now()
+    guarded.ask(key, "put", "-p", "sales.orders.2", "new")
+    guarded.ask(key, "revert", "sales", began, "--undo", "--to", ended)
+    check_equal(guarded.ask(key, "ls", "-Rk", "sales").lines, ["orders", "orders.1", "orders.2"])
+    check_equal(pay(), 409)
+
+    guarded.admin("put", "private", "x")
+    index = guarded.admin("mv", "private", "sales.gift", "-o", "json").record()["index"]
+    said = guarded.ask(key, "revert", "sales", str(index), "--undo", code=4).err
+    check("you may not read" in said and "private" not in said, said)
+
+
+def test_a_revert_of_the_rules_brings_back_grants_but_no_credentials(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    ann, bob = guarded.add("ann", "all a"), guarded.add("bob", "all b")
+    guarded.admin("access", "add", "anyone")
+    token = new_token(guarded, "ann")["id"]
+    then = now()
+    guarded.admin("token", "revoke", "ann", token)
+    guarded.admin("access", "revoke", "ann", "all", "a")
+    for name in "bob", "anyone":
+        guarded.admin("access", "rm", name)
+    ended = now()
+    for path, flags in ("@access", ["--undo", "--to", ended]), ("@access.who.bob", []):
+        said = guarded.admin("revert", path, then, *flags).err
+        check("stay revoked" in said and "@access.who.bob" in said, said)
+        guarded.ask(ann, "put", "a", "1")
+        check(token not in guarded.admin("get", "@access.who.ann").text, "the token stays out")
+        check(guarded.ask(bob, "put", "b", "1", code=None).code != 0, "bob's key stays out")
+        check("all b" in guarded.admin("get", "@access.who.bob").lines, "his grant is back")
+        guarded.admin("get", "@access.who.anyone", code=3)
+    said = guarded.ask_locally(1, "revert", "@access", "1", code=4).err
+    check("would let every client in" in said, said)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
