@@ -2,11 +2,13 @@
 
 import { ask, get } from './api.js';
 import { h, stored, tell } from './dom.js';
-import { form, preview, typeSelect } from './form.js';
+import { UNDO_ADVICE, form, preview, typeSelect } from './form.js';
 import { canonical, count, label, parent, shown, typed } from './format.js';
 import { drafts } from './kept.js';
+import { isTypesKey } from './types.js';
 import { write } from './write.js';
 
+const COUNTED_MAX = 10000; // before a removal
 const UNITS = { seconds: 1000, minutes: 60000, hours: 3600000, days: 86400000 };
 
 /** A field for a time to live. `ms()` is null if it is empty. @param {number} [initialMs] */
@@ -151,7 +153,7 @@ export function moveOrCopy(what, path) {
     }
     const warning = [
       stored(shown(to)),
-      ' keeps no versions, so later changes cannot be undone. The versions so far stay in the History of ',
+      ' keeps no versions, so later changes can be undone only while the nodes keep their past. The versions so far stay in the History of ',
       stored(shown(source)),
       '. To keep versions at the new path, run "dtctl versions" for it before you rename.',
     ];
@@ -208,11 +210,22 @@ export function setTtl(path, node, done) {
   });
 }
 
+/** How many keys and directories are below one, in words; or ''. Stored types do not count. @param {string} directory */
+async function countBelow(directory) {
+  let [total, after] = [0, ''];
+  do {
+    const { items, next } = await get(`keys/${directory}?recursive&names&limit=1000${after}`);
+    total += items.filter((/** @type {any} */ item) => !isTypesKey(item.path)).length;
+    after = next ? `&after=${next}` : '';
+  } while (after && total < COUNTED_MAX);
+  return total > 0 ? `${after && 'at least '}${count(total)}` : '';
+}
+
 /** @param {string} directory */
 async function removal(directory) {
   // The count is newer than this index, so it lacks nothing that the condition lets pass.
   const tag = (await ask('GET', `keys/${directory}?meta`)).headers.get('ETag') ?? '';
-  const there = await get(`keys/${directory}?recursive&count`);
+  const there = await countBelow(directory);
   const topics = await get(`topics/${directory}?limit=1`).catch(() => null);
   if (topics?.items.length > 0) {
     throw new Error(
@@ -223,8 +236,8 @@ async function removal(directory) {
     'p',
     {},
     stored(shown(directory.slice(0, -1))),
-    there.count
-      ? ` and everything in it (keys and directories: ${count(there.count)}) will be removed. You can undo this only if the path keeps versions.`
+    there
+      ? ` and everything in it (keys and directories: ${there}) will be removed. ${UNDO_ADVICE} Temporary keys and locks do not come back.`
       : ' is empty.',
   );
   const apply = async () => {

@@ -5,7 +5,7 @@ import { button, h, lines, stored, titled } from './dom.js';
 import { MASK, count, moment, parent, shown, typed } from './format.js';
 import { me, permitted } from './home.js';
 import { link } from './lists.js';
-import { showPast } from './past.js';
+import { nodeMs, showPast } from './past.js';
 import { isTypesKey } from './types.js';
 import { isMarker } from './write.js';
 import { namedWriter, writerLabel } from './writers.js';
@@ -82,7 +82,7 @@ function entries(all, signal) {
         (write) => write && who.replaceChildren(writerLabel(write.writer, write.writer_name)),
       );
     }
-    const ms = written?.modify_time_ms ?? Date.now();
+    const ms = written?.modify_time_ms ?? nodeMs();
     const title = moment(ms) + (written ? `, index ${count(written.index)}` : '');
     const line = (/** @type {string} */ what, /** @type {any[]} */ ...parts) =>
       h(
@@ -180,7 +180,7 @@ export async function showChanges(path, signal) {
     if (event === 'changes') {
       take(data.filter((/** @type {any} */ change) => !isMarker(change.path)));
     } else if (event === 'missed') {
-      missed.textContent = `Some changes before ${moment(Date.now())} are left out, because the node no longer had them.`;
+      missed.textContent = `Some changes before ${moment(nodeMs())} are left out, because the node no longer had them.`;
       missed.hidden = false;
     } else {
       const outlook =
@@ -220,6 +220,6 @@ export async function showChanges(path, signal) {
     h('h2', {}, 'Earlier writes'),
     permitted('read', path)
       .slice(0, WATCHES_MAX)
-      .map((top) => [top !== path && h('h3', {}, stored(shown(top))), showPast(top)]),
+      .map((top) => [top !== path && h('h3', {}, stored(shown(top))), showPast(top, wanted)]),
   );
 }

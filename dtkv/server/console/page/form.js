@@ -11,6 +11,9 @@ const WAITING_MS = 2000;
 const WAITING =
   'There is no answer yet. If you close this dialog, the page tries to withdraw the write, and tells you the outcome.';
 
+export const UNDO_ADVICE =
+  'You can undo this in the Changes view, for as long as the nodes keep their past.';
+
 /** Why a write failed. @param {any} error */
 export function reason(error) {
   if (error.unknown) return `It is not known whether the write took effect: ${error.message}`;
@@ -185,6 +188,7 @@ function typesNote(hidden, visible) {
   for (const change of visible) {
     if (change.before_type && !change.before_order) directories.delete(parent(change.path));
     directories.delete(change.path); // It comes or goes with its types.
+    directories.delete(`${change.moved_from}/`);
   }
   const names = [...directories].map((path) => shown(path.replace(/\/$/, '')));
   return (
@@ -198,27 +202,30 @@ export function changeList(plan) {
   /** @type {any[]} */
   const all = plan.changes;
   const hidden = all.filter((change) => isTypesKey(change.path));
-  const visible = all.filter((change) => !isTypesKey(change.path));
+  const bare = (/** @type {string} */ path) => path.replace(/\/$/, '');
+  const sources = new Set(all.map((change) => change.moved_from)); // A rename is one line.
+  const visible = all.filter(
+    (change) =>
+      !isTypesKey(change.path) && !(change.change === 'remove' && sources.has(bare(change.path))),
+  );
   const without = (/** @type {number} */ total, /** @type {string} */ kind) =>
     count(total - hidden.filter(({ change }) => change === kind).length);
   const entry = (/** @type {any} */ change, /** @type {number} */ at) => {
     const isKept = ![change.before_kind, change.after_kind].some(
       (kind) => kind === 'erased' || kind === 'unknown',
     );
+    const what = change.moved_from ? 'rename' : String(change.change);
     const types = [change.before_type, change.after_type];
     const element = h(
       'details',
-      { open: at < OPEN_MAX },
+      { open: at < OPEN_MAX && !change.moved_from },
       h(
         'summary',
         {},
-        h(
-          `span.badge.${{ create: 'good', remove: 'bad' }[String(change.change)] ?? 'info'}`,
-          {},
-          change.change,
-        ),
+        h(`span.badge.${{ create: 'good', remove: 'bad' }[what] ?? 'info'}`, {}, what),
         ' ',
-        stored(shown(change.path.replace(/\/$/, ''))),
+        change.moved_from && [stored(shown(change.moved_from)), ' to '],
+        stored(shown(bare(change.path))),
         change.path.endsWith('/') &&
           h('span.dim', {}, change.before_order ? ' (order)' : ' (directory)'),
         types.every(Boolean) &&

@@ -185,28 +185,40 @@ export async function tryGoingBack(place, path, request, done) {
   }
 }
 
-/** @typedef {{ path: string, before?: number, origin?: Cursor }} Cursor `origin` is where the path was moved from */
+/**
+ * @typedef {{ path: string, before?: number, origin?: Cursor, seen?: Set<string> }} Cursor
+ * `origin` is where the path was moved from, and `seen` has the writes of the pages so far.
+ */
 
 /**
- * A page of a log. Where the log of a renamed path ends, that of its earlier path follows.
+ * A page of a log. Where the log of a renamed path ends, that of its earlier path follows. That may lead
+ * back to the same path, so writes that were shown are left out.
  * @param {Cursor} cursor @param {boolean} reveals
  * @returns {Promise<{ kept: boolean, items: any[], next?: Cursor }>}
  */
-async function readLog({ path, before, origin }, reveals) {
+async function readLog({ path, before, origin, seen = new Set() }, reveals) {
   const page = await get(`log/${path}?reveal=${reveals}${before ? `&before=${before}` : ''}`);
   for (const item of page.items) {
     item.path = path;
     const own = item.changes.find(
       (/** @type {any} */ each) => canonical(each.path).replace(/\/$/, '') === canonical(path),
     );
-    if (own?.moved_from) origin ??= { path: own.moved_from, before: item.index };
+    if (own?.moved_from) origin ??= { path: own.moved_from, before: item.index, seen };
   }
+  page.items = page.items.filter((/** @type {any} */ item) => {
+    const name = `${item.index} ${item.time_ms}`;
+    return !seen.has(name) && seen.add(name);
+  });
   if (page.next !== null || !origin) {
-    return { ...page, next: page.next === null ? undefined : { path, before: page.next, origin } };
+    return {
+      ...page,
+      next: page.next === null ? undefined : { path, before: page.next, origin, seen },
+    };
   }
   // After a failure, the button for older writes tries again, and says why.
   const earlier = await readLog(origin, reveals).catch(() => ({ items: [], next: origin }));
-  return { kept: page.kept, items: [...page.items, ...earlier.items], next: earlier.next };
+  const items = [...page.items, ...earlier.items].sort((a, b) => b.time_ms - a.time_ms);
+  return { kept: page.kept, items, next: earlier.next };
 }
 
 /**

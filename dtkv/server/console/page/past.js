@@ -1,9 +1,9 @@
-// The writes below a path that the nodes still have in their logs, each with a way back to before it.
+// The writes below a path that the nodes still have in their logs, each with the ways to take it back.
 
 import { get } from './api.js';
 import { button, h, lines, stored } from './dom.js';
 import { changeList } from './form.js';
-import { count, moment } from './format.js';
+import { count, moment, shown } from './format.js';
 import { tryGoingBack, writer } from './history.js';
 
 const MINUTE_MS = 60000;
@@ -14,45 +14,97 @@ const PERIODS = [
   ['24 hours', 1440 * MINUTE_MS],
   ['All that is kept', Infinity],
 ];
+const OPEN_MAX = 3; // A write with more changes shows only its summary at first.
+const TRIES_MAX = 4; // Each group below the path may name a later start.
 
-const written = (/** @type {number} */ ms) => new Date(ms).toISOString();
+let aheadMs = 0; // of the node's clock
+
+/** The time by the node's clock, once a view has asked for the past. */
+export const nodeMs = () => Date.now() + aheadMs;
+
+/** @param {string} path @returns {Promise<{ past_from_ms: number | null, now_ms: number }>} */
+async function readReach(path) {
+  const reach = await get(`log/${path.replace(/\/$/, '')}?reach`);
+  aheadMs = reach.now_ms - Date.now();
+  return reach;
+}
+
+const bare = (/** @type {string} */ path) => shown(path.replace(/\/$/, ''));
+
+/** What a write did, in one line. @param {any} item */
+function summary({ counts, changes }) {
+  if (!counts) return `More than ${count(changes.length)} changes`;
+  const { rename, renamed } = counts;
+  const parts = [
+    rename && `renamed ${bare(rename.from)} to ${bare(rename.to)}`,
+    renamed > 1 && rename && `with ${count(renamed - 1)} keys and directories in it`,
+    ...['renamed', 'created', 'changed', 'removed'].map(
+      (what) =>
+        counts[what] > 0 && !(what === 'renamed' && rename) && `${count(counts[what])} ${what}`,
+    ),
+  ].filter(Boolean);
+  const text = parts.join(', ') || 'changed types, marks or the order of names';
+  return text[0].toUpperCase() + text.slice(1);
+}
+
+/** What the filter searches in a change. @param {any} change */
+const textOf = (change) =>
+  [bare(change.path), bare(change.moved_from ?? ''), change.before?.text, change.after?.text].join(
+    '\n',
+  );
 
 /**
- * The moment just before a write. A time holds in all groups, but cannot part two writes of one millisecond.
- * @param {any} item @param {any} [older] the write before it
+ * The card of a write, and a function that narrows it to what has a text.
+ * @param {string} path @param {any} item @param {() => unknown} done
  */
-const before = (item, older) =>
-  older?.time_ms === item.time_ms ? { index: older.index } : { time: written(item.time_ms - 1) };
-
-/** @param {string} path @param {any} item a write @param {any} older @param {() => unknown} done */
-function entry(path, item, older, done) {
+function entry(path, item, done) {
   const wrong = h('div');
   const about = [writer(item), `index ${count(item.index)}`].filter(Boolean).join(' · ');
-  const back = () => tryGoingBack(wrong, path, { do: 'revert', ...before(item, older) }, done);
-  return h(
+  const title = summary(item);
+  const back = (/** @type {import('./history.js').Request} */ request) => () =>
+    tryGoingBack(wrong, path, request, done);
+  const body = h('div');
+  let { changes } = item;
+  const draw = () => body.replaceChildren(details.open ? changeList({ ...item, changes }) : '');
+  const details = h('details', { ontoggle: draw }, h('summary', {}, stored(title)), body);
+  const card = h(
     'li.card',
     {},
     h('strong', {}, moment(item.time_ms)),
     ' ',
     h('span.dim', {}, stored(about)),
     item.message && h('p', {}, lines(item.message)),
-    changeList(item),
     h(
       'div.tools',
       {},
-      button('Revert to here', back),
-      h('span.dim', {}, 'Takes back this write and all later ones.'),
+      button('Undo only this', back({ do: 'undo', index: item.index })),
+      item.revert_to && [
+        button('Revert to here', back({ do: 'revert', ...item.revert_to })),
+        h('span.dim', {}, 'A revert also takes back all later writes.'),
+      ],
     ),
     wrong,
+    details,
   );
+  /** @param {string} wanted in lower case */
+  function narrow(wanted) {
+    const has = (/** @type {string} */ text) => text.toLowerCase().includes(wanted);
+    const isWhole = has([about, item.message, title].join('\n'));
+    changes = item.changes.filter((/** @type {any} */ change) => isWhole || has(textOf(change)));
+    card.hidden = !isWhole && changes.length === 0;
+    details.open = !isWhole || changes.length <= OPEN_MAX;
+    draw();
+  }
+  return { card, narrow };
 }
 
 /**
  * A section that says how far back the past reaches. It reads the past only on request, because the node has to
  * replay its log for that.
  * @param {string} top of a key or a directory
+ * @param {HTMLInputElement} filter
  */
-export function showPast(top) {
+export function showPast(top, filter) {
   const path = top.replace(/\/$/, '');
   const reach = h('p.dim');
   const state = h('p');
@@ -63,26 +115,48 @@ export function showPast(top) {
     PERIODS.map(([name]) => h('option', {}, name)),
   );
   let [since, until] = ['', ''];
+  /** @type {ReturnType<typeof entry>[]} */
+  let entries = [];
+  const narrow = (/** @type {typeof entries} */ some) =>
+    some.forEach((each) => each.narrow(filter.value.toLowerCase()));
+  filter.addEventListener('input', () => narrow(entries));
 
-  async function readReach() {
-    const { past_from_ms: ms } = await get(`log/${path}?reach`);
+  /** @param {number | null} ms */
+  function sayReach(ms) {
     reach.textContent = ms
       ? `The past reaches back to ${moment(ms)}.`
       : 'This node keeps no past for this path.';
-    return ms ?? 0;
+  }
+
+  /** If the past is shorter than the period, the refusal ends with the earliest time. */
+  async function readLog() {
+    for (let tries = 1; ; tries++) {
+      try {
+        return await get(`log/${path}?limit=1000&since=${since}${until && `&until=${until}`}`);
+      } catch (/** @type {any} */ error) {
+        const [earliest] = error.message.match(/\d{4}-[\d-]+T[\d:.]+Z$/) ?? [];
+        if (error.status !== 410 || !earliest || tries === TRIES_MAX) throw error;
+        since = earliest;
+        sayReach(Date.parse(earliest));
+      }
+    }
   }
 
   /** @param {boolean} isFirst */
   async function readPage(isFirst) {
     if (isFirst) {
-      const wanted = Date.now() - PERIODS[period.selectedIndex][1];
-      [since, until] = [written(Math.max(wanted, await readReach(), 1)), ''];
+      const { past_from_ms: fromMs, now_ms: nowMs } = await readReach(path);
+      sayReach(fromMs);
+      since = new Date(Math.max(nowMs - PERIODS[period.selectedIndex][1], 1)).toISOString();
+      [until, entries] = ['', []];
       list.replaceChildren();
     }
-    const page = await get(`log/${path}?since=${since}${until && `&until=${until}`}`);
-    /** @type {any[]} */
-    const items = page.items;
-    list.append(...items.map((item, at) => entry(path, item, items[at + 1], () => load(true))));
+    const page = await readLog();
+    /** @type {typeof entries} */
+    const added = page.items.map((/** @type {any} */ item) => entry(path, item, () => load(true)));
+    narrow(added);
+    entries.push(...added);
+    list.append(...added.map(({ card }) => card));
     until = page.next_until ?? '';
   }
 
@@ -105,6 +179,9 @@ export function showPast(top) {
   const show = button('Show the past', () => load(true));
   const older = button('Show older writes', () => load(false), '.quiet');
   older.hidden = true;
-  readReach().catch(() => {}); // Showing the past asks again, and then says what is wrong.
+  readReach(path).then(
+    (answer) => sayReach(answer.past_from_ms),
+    () => {}, // Showing the past asks again, and then says what is wrong.
+  );
   return h('section', {}, reach, h('div.tools', {}, period, show), state, list, older);
 }

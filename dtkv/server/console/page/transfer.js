@@ -3,7 +3,7 @@
 import { pathField } from './actions.js';
 import { ask, parse } from './api.js';
 import { download, h, tell } from './dom.js';
-import { changeList, form, preview } from './form.js';
+import { UNDO_ADVICE, changeList, form, preview } from './form.js';
 import { shown, unescaped } from './format.js';
 import { write } from './write.js';
 
@@ -87,7 +87,7 @@ export function importFile(directory) {
     h('label', {}, ordered, 'Keep the order of sorted names too, so that new keys come last'),
     h('label', {}, expand, 'In a .env file, expand references to variables'),
     h('label', {}, 'Spring profiles', profile),
-    h('p.dim', {}, 'You can undo an import only if the path keeps versions.'),
+    h('p.dim', {}, UNDO_ADVICE),
   ];
   form(`Import into ${titled(directory)}`, fields, 'Show changes', async () => {
     const body = await file.files[0].arrayBuffer();

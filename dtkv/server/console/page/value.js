@@ -4,7 +4,7 @@ import { moveOrCopy, setTtl } from './actions.js';
 import { ask, get, isOutage } from './api.js';
 import { badge, blank, button, download, h, stored, tell } from './dom.js';
 import { createEditor } from './editor.js';
-import { compare, complain, form, markSecret, typeSelect } from './form.js';
+import { UNDO_ADVICE, compare, complain, form, markSecret, typeSelect } from './form.js';
 import { bytes, count, parent, shown, size, topicOf, unescaped } from './format.js';
 import { bringBack, showHistory } from './history.js';
 import { drafts } from './kept.js';
@@ -285,15 +285,10 @@ export async function showValue(panel, path, signal, onDraft) {
     const old = node;
     // It can be undone afterwards, but a secret value would come back without its mark.
     if (old.kind === 'value' && !old.secret) return remove(old).catch(complain);
-    return form(
-      'Remove this key?',
-      [h('p', {}, 'You cannot undo this. Where versions are kept, History still has the value.')],
-      'Remove',
-      () => remove(old),
-      {
-        isDanger: true,
-      },
-    );
+    const advice = old.kind === 'value' ? UNDO_ADVICE : 'You cannot undo this.';
+    return form('Remove this key?', [h('p', {}, advice)], 'Remove', () => remove(old), {
+      isDanger: true,
+    });
   }
 
   const isSecret = () => node?.secret || drafts.get(path)?.secret;
