@@ -109,6 +109,18 @@ def test_keys_that_changed_again_are_named_and_nothing_is_written(workspace: Wor
         run(node, f"revert s {line}", 2)
 
 
+def test_a_new_type_is_a_later_change(workspace: Workspace) -> None:
+    node = workspace.node()
+    run(node, "mkdir -p s.old")
+    for path in "s.old", "s.new":
+        began = now()
+        apply(node, path, {"k": 1})
+        ended = now()
+        apply(node, path, {"k": "1"})
+        said = run(node, f"revert s {began} --undo --to {ended}", 4).err
+        check(f"{path}.k was changed again" in said, said)
+
+
 def test_a_period_may_be_given_by_indexes_and_come_from_kept_versions(workspace: Workspace) -> None:
     node = workspace.node()
     run(node, "versions kept --count 9")

@@ -238,7 +238,10 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name)
     const bool stays =
         is_key ? document_revert_is_lost (revert, path) || document_map_get (revert->skipped, path)
                : !before && document_map_get (revert->lost_parents, path);
-    if (stays || before == now || (revert->options.is_undo && before == after && !change)) {
+    const bool is_retyped = revert->options.is_undo && change && change != DT_DIFF_REMOVED &&
+                            protocol_traits_type (now) != protocol_traits_type (after);
+    if (stays || (before == now && !is_retyped) ||
+        (revert->options.is_undo && before == after && !change)) {
         return 0;
     }
     bool is_newer = false;
@@ -261,11 +264,21 @@ static bool s_is_in (dt_bytes_t path, dt_bytes_t prefix)
     return dtkv_bytes_compare (parent.data, parent.bytes, prefix.data, prefix.bytes) == 0;
 }
 
-static int s_merge_listed (s_merge_t *self, const protocol_types_t *types)
+// Each name is merged once, although up to three tables list it.
+static int s_merge_listed (s_merge_t *self)
 {
+    const protocol_types_t *tables[] = {&self->before, &self->after, &self->now};
     int rc = 0;
-    for (size_t i = 0; rc == 0 && i < types->count; i++) {
-        rc = s_merge_name (self, dt_bytes (protocol_types_name (types, i), types->items[i].bytes));
+    for (size_t table = 0; table < 3; table++) {
+        const protocol_types_t *types = tables[table];
+        for (size_t i = 0; rc == 0 && i < types->count; i++) {
+            const dt_bytes_t name =
+                dt_bytes (protocol_types_name (types, i), types->items[i].bytes);
+            const bool is_done =
+                (table > 0 && protocol_types_find (tables[0], name.data, name.bytes)) ||
+                (table > 1 && protocol_types_find (tables[1], name.data, name.bytes));
+            rc = is_done ? 0 : s_merge_name (self, name);
+        }
     }
     return rc;
 }
@@ -315,8 +328,7 @@ static int s_merge_names (s_merge_t *self)
     if (!dtkv_path_is_below (self->prefix.data, self->prefix.bytes, path.data, path.bytes)) {
         return 0;
     }
-    int rc = s_merge_listed (self, &self->before);
-    rc = rc ? rc : s_merge_listed (self, &self->now);
+    const int rc = s_merge_listed (self);
     return rc ? rc : s_merge_order (self);
 }
 
@@ -597,6 +609,20 @@ static bool s_spare (document_revert_t *revert, document_revert_change_t *change
     return !is_edited || dtkv_bytes_compare (now.data, now.bytes, after.data, after.bytes) != 0;
 }
 
+// A directory that an undo removes may have lost all its types since, which is no difference.
+static void s_note_untyped (document_revert_t *self)
+{
+    json_t *states = self->undo.states;
+    for (void *at = json_object_iter (states); at; at = json_object_iter_next (states, at)) {
+        const dt_bytes_t path = document_map_name (at), prefix = document_prefix (path);
+        if (document_is_types (path) && json_is_string (json_object_iter_value (at)) &&
+            !s_find (self->kinds, path) &&
+            s_find (self->kinds, document_directory (prefix)) == DT_DIFF_CREATED) {
+            document_map_set (&self->directories, prefix, json_true ());
+        }
+    }
+}
+
 int document_revert_types_finish (document_revert_t *self)
 {
     size_t count = 0;
@@ -619,6 +645,7 @@ int document_revert_types_finish (document_revert_t *self)
     if (rc != 0 || document_is_types (self->options.path)) {
         return rc;
     }
+    s_note_untyped (self);
     rc = self->options.path.bytes > 0 ? s_note_top (self) : 0;
     json_t *map = self->children; // It grows at its end meanwhile, so the loop reaches each parent.
     for (void *at = json_object_iter (map); at && !rc; at = json_object_iter_next (map, at)) {
