@@ -242,8 +242,7 @@ static bool s_print_removal (void *user, const document_removal_t *removal)
                          removal->index, removal->count, removal->count == 1 ? "entry" : "entries",
                          removal->has_mounts ? " and what was mounted there" : "",
                          removal->has_changed ? ", and keep the later writes at this path" : "");
-    // Below a mount point, no index stands for the state just before a write.
-    const bool undoes = removal->has_changed || removal->has_mounts;
+    const bool undoes = removal->has_changed;
     s_print_undo (out, path, removal->index - !undoes, undoes ? "--undo " : "");
     dtctl_output_begin (out);
     dtctl_output_number (out, "index", removal->index);

@@ -108,6 +108,11 @@ static int s_send_items (const document_revert_t *self, const dt_patch_t *patch,
     int rc = 0;
     if (result && code == DT_SUCCESS) {
         *index = result->index;
+    } else if (result && code == DT_CAS_MISMATCH && self->options.is_undo) {
+        rc = caller->refuse (caller, SERVICE_CHANGED,
+                             "the subtree changed while the undo was running, so nothing was done. "
+                             "An undo with a message, or of thousands of keys, needs a moment "
+                             "without writes there; try again, or use dtctl revert --in-parts");
     } else {
         rc = result && code == DT_CAS_MISMATCH ? document_revert_refuse_changed (caller)
                                                : caller->fail (caller, path, code, result);
