@@ -52,7 +52,14 @@ typedef struct {
     const char *verb;
     msgpack_slice_t subject;
     uint64_t since_ms;
+    uint64_t former_ms; // What the rule has said so far; UINT64_MAX if the permission is new.
 } s_timed_t;
+
+static void s_write_line (dt_buffer_t *out, const char *lead, s_timed_t line)
+{
+    dt_buffer_printf (out, "%s%s %s", lead, line.verb, line.subject.bytes > 0 ? "" : ".");
+    dt_buffer_append (out, line.subject.data, line.subject.bytes);
+}
 
 static void s_write_since (dt_buffer_t *out, s_timed_t line)
 {
@@ -63,8 +70,7 @@ static void s_write_since (dt_buffer_t *out, s_timed_t line)
     dt_buffer_append (out, "\n", out->bytes > 0 && out->data[out->bytes - 1] != '\n');
     dt_buffer_printf (out, "since %s", time);
     if (line.verb) {
-        dt_buffer_printf (out, " %s %s", line.verb, line.subject.bytes > 0 ? "" : ".");
-        dt_buffer_append (out, line.subject.data, line.subject.bytes);
+        s_write_line (out, " ", line);
     }
 }
 
@@ -101,18 +107,19 @@ static void s_collect (const dtkv_access_t *self, const dtkv_access_rule_t *afte
         if ((grant->rights & PROTOCOL_RIGHT_LIST) && !(grant->rights & PROTOCOL_RIGHT_ADMIN)) {
             const uint32_t right =
                 grant->rights & PROTOCOL_RIGHT_READ ? PROTOCOL_RIGHT_READ : PROTOCOL_RIGHT_LIST;
-            s_timed_t line = {dtkv_access_verb (right), {grant->path, grant->path_bytes}, 0};
-            line.since_ms =
-                dtkv_least (grant->since_ms,
-                            before ? s_own_since (&before->who, right, line.subject) : UINT64_MAX);
+            const msgpack_slice_t path = {grant->path, grant->path_bytes};
+            const uint64_t former_ms = before ? s_own_since (&before->who, right, path) : UINT64_MAX;
+            const s_timed_t line = {dtkv_access_verb (right), path,
+                                    dtkv_least (grant->since_ms, former_ms), former_ms};
             dt_buffer_append (lines, &line, sizeof line);
         }
     }
     for (uint32_t i = 0; i < after->named_count; i++) {
         const dtkv_role_name_t *role = &after->who.roles[i];
         if (s_role (self, role->name)) {
-            const s_timed_t line = {"role", role->name,
-                                    dtkv_least (role->since_ms, s_role_since (before, role))};
+            const uint64_t former_ms = s_role_since (before, role);
+            const s_timed_t line = {"role", role->name, dtkv_least (role->since_ms, former_ms),
+                                    former_ms};
             dt_buffer_append (lines, &line, sizeof line);
         }
     }
@@ -156,5 +163,19 @@ void dtkv_access_stamp (const dtkv_access_t *self, const dtkv_rule_t *written,
     dtkv_access_rule_release (&after);
     dt_buffer_deinit (&unlimited);
     dt_buffer_deinit (&text);
+    dt_buffer_deinit (&collected);
+}
+
+void dtkv_access_list_unlimited (const dtkv_access_t *self, const dtkv_access_rule_t *rule,
+                                 dt_buffer_t *out)
+{
+    dt_buffer_t collected = {};
+    s_collect (self, rule, &collected);
+    const s_timed_t *lines = (const s_timed_t *) (const void *) collected.data;
+    for (size_t i = 0; i < collected.bytes / sizeof *lines; i++) {
+        if (lines[i].since_ms == 0 && lines[i].former_ms > 0) {
+            s_write_line (out, out->bytes > 0 ? "\n" : "", lines[i]);
+        }
+    }
     dt_buffer_deinit (&collected);
 }

@@ -23,4 +23,8 @@ uint64_t dtkv_access_since (const dtkv_access_t *self, const dtkv_principal_t *w
 void dtkv_access_stamp (const dtkv_access_t *self, const dtkv_rule_t *written,
                         const dtkv_rule_reading_t *reading, uint64_t now_ms, dt_buffer_t *out);
 
+// List the permissions that have no limit in a rule, and had one or were missing in these earlier rules.
+void dtkv_access_list_unlimited (const dtkv_access_t *self, const dtkv_access_rule_t *rule,
+                                 dt_buffer_t *out);
+
 #endif // DTKV_ACCESS_SINCE_H

@@ -35,7 +35,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               spread
               cross cross_operator tree_reads room health
               wall_clock schedules zmq_api zmq_api_cluster zmq_repeats
-              turns topics queues versions erasure
+              turns topics queues versions erasure own_past
               wire topics_faults topics_large backup_publishing
               restore_topics retained_past backup_time backup_outages
               backup_protocol backup_topics audit_acts revocation secrets undo undo_period)

@@ -42,7 +42,7 @@ def test_the_value_leaves_the_files_of_all_nodes_and_groups(workspace: Workspace
     Path(absent.data_dir, "groups/1/log", f"{1:020}-{512:010}.torn").write_text(SECRET)
     guarded.admin("put", "app.db.password", "new")
     guarded.admin("rm", "app.token")
-    ran = guarded.admin("forget", "--versions", "app", "-o", "json")
+    ran = guarded.admin("forget", "--versions", "app", "--yes", "-o", "json")
     check(ran.record()["leaves_disks"] and "backups" in ran.err, ran)
     for node in nodes:
         if node is absent:
@@ -106,7 +106,7 @@ def test_a_team_erases_the_former_names_too(workspace: Workspace) -> None:
     guarded.ask(key, "forget", "--versions", "shop.other")
     guarded.admin("put", "shop.c", "new")
     check(
-        "shop.a.pw is a former name" in guarded.ask(key, "forget", "--versions", "shop.c").err, ""
+        "shop.a.pw is a former or later name" in guarded.ask(key, "forget", "--versions", "shop.c").err, ""
     )
     for path, index in indexes.items():
         ran = guarded.admin("get", path, "--at", index, code=None)
@@ -119,19 +119,63 @@ def test_a_team_erases_the_former_names_too(workspace: Workspace) -> None:
     guarded.admin("get", "shop.b.gone", "--at", index, code=1)
 
 
+def test_an_operator_chooses_between_hiding_and_ending_all_pasts(workspace: Workspace) -> None:
+    node = workspace.node()
+    node.ctl("versions", "app", "--count", "5")
+    node.ctl("put", "-p", "rival.k", "1")
+    index = str(node.ctl("put", "-p", "app.pw", SECRET, "-o", "json").record()["index"])
+    for path in "app.pw", "rival.k":
+        node.ctl("put", path, "2")
+    refusal = node.ctl("forget", "--versions", "app.pw", code=2).err
+    check("--yes" in refusal and "--hide-only" in refusal, refusal)
+    check(SECRET in node.ctl("log", "app").text, "a refusal erases nothing")
+    ran = node.ctl("forget", "--versions", "app.pw", "--hide-only", "-o", "json")
+    check(not ran.record()["leaves_disks"], ran)
+    for read in "log app", f"get app.pw --at {index}", f"diff app {index}":
+        check(SECRET not in node.ctl(*read.split(), code=None).text, read)
+    check_equal(node.ctl("get", "rival.k", "--at", index).text, "1")
+    check_equal(erasures(node), 0)
+
+
+def test_kept_versions_are_masked_and_erased_under_all_names(workspace: Workspace) -> None:
+    """The nodes have no past, so only the versions know of the renames."""
+    node = workspace.node(groups="1,2", past_age="0")
+    node.ctl("mount", "far", "2")
+    for top in "old", "new", "far":
+        node.ctl("mkdir", "-p", top)
+        node.ctl("versions", top, "--count", "9")
+    reads = "log old", "log new", "log far"
+    for number, names in enumerate(
+        (("old.pw", "old.b", "old.c"), ("old.d.pw", "new.pw", "far.pw"), ("far.x", "old.x"))
+    ):
+        secret = f"{SECRET}-{number}"
+        node.ctl("put", "-p", names[0], secret)
+        for before, after in zip(names, names[1:]):
+            node.ctl("mv", before, after)
+        node.ctl("put", "--secret", names[-1], "changed")
+        node.ctl("snapshot", "take")
+        node.restart()
+        check(secret in node.ctl("log", names[0], "--reveal").text, names)
+        # Any of the names leads to the others.
+        node.ctl("forget", "--versions", names[-number], "--hide-only")
+        for read in reads:
+            check(secret not in node.ctl(*read.split(), "--reveal").text, (names, read))
+
+
 def test_a_misspelt_path_erases_nothing(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2", history_bytes_max="128KiB")
-    for erases in ["app.pw"], ["shpo", "--yes"]:  # The second round has a past that was cut short.
+    for erases in "app.pw", "shpo":  # The second round has a past that was cut short.
         index = str(node.ctl("put", "-p", "app.pw", SECRET, "-o", "json").record()["index"])
         node.ctl("rm", "app.pw")
-        if erases == ["app.pw"]:
+        if erases == "app.pw":
             node.ctl("move-subtree", "app", "--to", "2")
         node.restart()
         for path in "shpo", "app.wp":
             check("--yes" in node.ctl("forget", "--versions", path, code=3).err, path)
         check_equal(node.ctl("get", "app.pw", "--at", index).text, SECRET)
+        check("--hide-only" in node.ctl("forget", "--versions", "app.pw", code=2).err, "confirms")
         before = erasures(node)
-        node.ctl("forget", "--versions", *erases)
+        node.ctl("forget", "--versions", erases, "--yes")
         until(lambda before=before: erasures(node) == before + 2, "both groups erase")
         check_equal(files_with_secret(node), [])
 

@@ -25,7 +25,7 @@ def test_an_erased_secret_is_not_in_the_history_of_its_former_groups(workspace: 
     node.ctl("put", "app.password", "new")
     for period in periods:
         check("-secret" in node.ctl(*period, code=None).text, f"{period} shows it at first")
-    node.ctl("forget", "--versions", "app.password")
+    node.ctl("forget", "--versions", "app.password", "--yes")
     for period in periods:
         ran = node.ctl(*period, code=None)
         check(ran.code != 0 and "-secret" not in ran.text, ran.text)
@@ -45,7 +45,7 @@ def test_an_erased_secret_is_not_in_a_group_that_was_unmounted(workspace: Worksp
     check("unmounted" in said and "history" not in said, said)
     question = ("--group", "2", "diff", "--reveal", ".", before, index)
     check("-secret" in node.ctl(*question).text, "the former group shows it at first")
-    node.ctl("forget", "--versions", "app.password")
+    node.ctl("forget", "--versions", "app.password", "--yes")
     ran = node.ctl(*question, code=None)
     check(ran.code != 0 and "-secret" not in ran.text, ran.text)
 

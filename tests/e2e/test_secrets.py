@@ -86,7 +86,7 @@ def test_a_client_that_may_not_read_the_marks_gets_masks(workspace):
     guarded = Guarded(workspace, 1)
     guarded.admin("versions", "app", "--count", "9")
     guarded.admin("put", "-p", "--secret", "app.pw", "hunter")
-    alice = guarded.add("alice", "all app.pw")
+    alice = guarded.add("alice", "all app.pw --with-past")
     check_masked(guarded.ask(alice, "log", "app.pw"), "a grant on the key alone")
 
 

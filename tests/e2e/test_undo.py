@@ -266,7 +266,7 @@ def test_each_refusal_of_an_early_time_names_the_first_that_works(workspace: Wor
 
     def erase_in_two_groups() -> None:
         guarded.admin("move-subtree", "shop", "--to", "new")
-        guarded.admin("forget", "--versions", "shop.k")
+        guarded.admin("forget", "--versions", "shop.k", "--yes")
 
     for end_past in (
         lambda: guarded.ask(key, "forget", "--versions", "shop.k"),

@@ -95,7 +95,7 @@ def test_a_large_change_is_logged_reverted_and_erased(workspace: Workspace) -> N
     _run(node, f"revert a {index}")
     check(_run(node, "ls -Rv a").out == before, "reverted")
     check_equal(len(_run(node, "log a.d -n 1").lines), 12002)
-    check_equal(_run(node, "forget --versions a -o json").record()["erased"], 12000)
+    check_equal(_run(node, "forget --versions a --yes -o json").record()["erased"], 12000)
 
 
 def test_versions_count_in_the_quota(workspace: Workspace) -> None:
@@ -184,7 +184,7 @@ def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> Non
         check_equal(_run(each, f"revert s {first} -m all").err, "")
         _holds(each, "s", start)
     _run(node, "mount s.db.new 3")
-    _run(node, "forget --versions s")
+    _run(node, "forget --versions s --yes")
     check_equal({change[3] for change in _log(node, "s")}, {None})
     _run(node, f"get s.db.new.secret --at {single}", 1)
     log = _log(node, "s")
@@ -232,7 +232,7 @@ def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> N
     guarded.ask(alice, "rm", "app.open")
     _says(guarded.ask(alice, "revert", "app.open", index), "may have lost their type")
     _says(guarded.admin("log", "app"), "hunter2")
-    guarded.admin("forget", "--versions", "app.secret")
+    guarded.admin("forget", "--versions", "app.secret", "--yes")
     guarded.cluster.nodes[guarded.leader()].kill()
     log = guarded.admin("log", "app", "--timeout", "60s").text
     check("hunter2" not in log and "(erased)\tnew" in log and "by alice" in log, log)
@@ -564,7 +564,7 @@ def test_a_mistyped_path_is_noticed(workspace: Workspace) -> None:
     _says(_run(node, "forget --versions v.typo", 3), "nothing was erased")
     _run(node, f"get v.secret --at {index}")
     for erased in 1, 0:
-        check_equal(_run(node, "forget --versions v.secret -o json").record()["erased"], erased)
+        check_equal(_run(node, "forget --versions v.secret --yes -o json").record()["erased"], erased)
 
 
 if __name__ == "__main__":

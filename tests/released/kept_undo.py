@@ -44,7 +44,7 @@ def _write_node(workspace: Workspace) -> dict[str, str]:
     node.ctl("group", "set", "1", f"sessions-max={SESSIONS_MAX}")
     node.ctl("put", "secret", "hunter2")
     node.ctl("rm", "secret")
-    node.ctl("forget", "--versions", "secret")
+    node.ctl("forget", "--versions", "secret", "--yes")
     until(Path(node.data_dir, "groups/1/log/erased").exists, "the old files are gone")
     check_equal(kept_outside.count(node, "early", 7).status, 200)
     node.stop()

@@ -5,6 +5,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "raft/session/dtkv_access_since.h"
+#include "raft/session/dtkv_access_text.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_path.h"
 
@@ -76,8 +78,8 @@ static void s_describe_texts (dt_buffer_t *out, const dtkv_rule_t *rule, msgpack
         return;
     }
     const bool is_limits = rule->kind == DTKV_RULE_LIMITS;
-    s_lines_t old_lines = s_lines_of (before);
-    s_lines_t new_lines = s_lines_of (after);
+    s_lines_t old_lines = s_lines_of (dtkv_access_text_head (before));
+    s_lines_t new_lines = s_lines_of (dtkv_access_text_head (after));
     s_describe_lines (out, is_limits ? "set limits of " : "granted ", rule, &new_lines, &old_lines);
     s_describe_lines (out, is_limits ? "lifted limits of " : "revoked from ", rule, &old_lines,
                       &new_lines);
@@ -85,14 +87,26 @@ static void s_describe_texts (dt_buffer_t *out, const dtkv_rule_t *rule, msgpack
     free (new_lines.items);
 }
 
+static void s_describe_past (dt_buffer_t *out, const dtkv_access_t *before,
+                             const dtkv_access_rule_t *rule)
+{
+    dt_buffer_t text = {0};
+    dtkv_access_list_unlimited (before, rule, &text);
+    s_lines_t lines = s_lines_of ((msgpack_slice_t){text.data, text.bytes});
+    s_describe_lines (out, "opened the past to ", &rule->written, &lines,
+                      &(s_lines_t){lines.items, 0});
+    free (lines.items);
+    dt_buffer_deinit (&text);
+}
+
 // One of the two may be NULL.
 typedef struct {
-    const dtkv_rule_t *before, *after;
+    const dtkv_access_rule_t *before, *after;
 } s_change_t;
 
 static bool s_collect (void *changes, dtkv_access_rule_t *before, dtkv_access_rule_t *after)
 {
-    const s_change_t change = {before ? &before->written : NULL, after ? &after->written : NULL};
+    const s_change_t change = {before, after};
     dt_buffer_append (changes, &change, sizeof change);
     return true;
 }
@@ -100,7 +114,7 @@ static bool s_collect (void *changes, dtkv_access_rule_t *before, dtkv_access_ru
 static const dtkv_rule_t *s_rule (const s_change_t *change)
 {
     dt_assert (change->after || change->before);
-    return change->after ? change->after : change->before;
+    return &(change->after ? change->after : change->before)->written;
 }
 
 // Roles, principals and limits, each in the order of names.
@@ -113,7 +127,7 @@ static int s_compare_changes (const void *one, const void *other)
 }
 
 void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before,
-                                   const dtkv_access_t *after, raft_pacer_t *pacer)
+                                   const dtkv_access_t *after, bool has_times, raft_pacer_t *pacer)
 {
     if (before->in_force != after->in_force) {
         s_begin (out, after->in_force ? "turned access rules on" : "turned access rules off");
@@ -130,9 +144,12 @@ void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before
             s_describe_presence (out, change->before ? "removed " : "added ", rule);
         }
         const msgpack_slice_t none = {(const uint8_t *) "", 0};
-        const msgpack_slice_t old_text = change->before ? change->before->text : none;
-        const msgpack_slice_t new_text = change->after ? change->after->text : none;
+        const msgpack_slice_t old_text = change->before ? change->before->written.text : none;
+        const msgpack_slice_t new_text = change->after ? change->after->written.text : none;
         s_describe_texts (out, rule, old_text, new_text);
+        if (has_times && change->after && before->in_force && rule->kind != DTKV_RULE_LIMITS) {
+            s_describe_past (out, before, change->after);
+        }
         raft_pacer_charge (pacer, dtkv_cost_of_item (old_text.bytes + new_text.bytes));
     }
     dt_buffer_deinit (&buffer);

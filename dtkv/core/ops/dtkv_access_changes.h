@@ -12,7 +12,8 @@
 #include "raft/session/dtkv_access.h"
 
 // Append the changes in words. Nothing is appended if there are none. `pacer` may be NULL.
+// With `has_times`, it is also news that a permission shows the whole past (dtkv_access_since.h).
 void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before,
-                                   const dtkv_access_t *after, raft_pacer_t *pacer);
+                                   const dtkv_access_t *after, bool has_times, raft_pacer_t *pacer);
 
 #endif // DTKV_ACCESS_CHANGES_H
