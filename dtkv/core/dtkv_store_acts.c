@@ -123,7 +123,8 @@ static void s_find_changes_of_rules (s_finding_t *self)
     size_t before = self->details.bytes;
     dtkv_access_copy (&after, &store->access);
     dtkv_access_renew (&after, &store->tree, &store->usual);
-    dtkv_access_describe_changes (&self->details, &store->access, &after, store->tree.has_level_14, store->tree.pacer);
+    dtkv_access_describe_changes (&self->details, &store->access, &after, store->tree.has_level_14,
+                                  store->tree.pacer);
     dtkv_access_deinit (&after);
     self->is_act |= self->details.bytes > before;
 }

@@ -108,7 +108,8 @@ static void s_collect (const dtkv_access_t *self, const dtkv_access_rule_t *afte
             const uint32_t right =
                 grant->rights & PROTOCOL_RIGHT_READ ? PROTOCOL_RIGHT_READ : PROTOCOL_RIGHT_LIST;
             const msgpack_slice_t path = {grant->path, grant->path_bytes};
-            const uint64_t former_ms = before ? s_own_since (&before->who, right, path) : UINT64_MAX;
+            const uint64_t former_ms =
+                before ? s_own_since (&before->who, right, path) : UINT64_MAX;
             const s_timed_t line = {dtkv_access_verb (right), path,
                                     dtkv_least (grant->since_ms, former_ms), former_ms};
             dt_buffer_append (lines, &line, sizeof line);

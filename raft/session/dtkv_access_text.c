@@ -191,8 +191,9 @@ bool dtkv_access_text_next (dtkv_access_text_t *self, const dtkv_limits_t *limit
         self->why = s_read_number (rest, line);
     } else if (!self->of_role && s_is (word, "role")) {
         self->why = s_read_role (rest, line);
-    } else if (self->has_since && s_is (word, "since")) {
-        self->why = s_read_since (rest, limits, line);
+    } else if (s_is (word, "since")) {
+        self->why = self->has_since ? s_read_since (rest, limits, line)
+                                    : "below feature level 14, every permission shows the past";
     } else {
         self->why = s_read_grant (word, rest, limits, line);
     }

@@ -197,11 +197,9 @@ def test_versions(workspace):
         page.shell("dtctl put -p shop.db.host db1; dtctl put shop.db.password secret")
         page.confirm("--off")
         page.before("dtctl log", "dtctl versions shop --count 20")
-        for way_back in "revert shop 811 -m", "--undo":
-            index = index_in(page.shell("dtctl put shop.db.host db2"))
-            page.placeholders = {"811": index - 1, "812": index}
-            page.run(way_back)
-            lib.check_equal(page.shell("dtctl get shop.db.host"), "db1", way_back)
+        page.placeholders = {"811": index_in(page.shell("dtctl put shop.db.host db2")) - 1}
+        page.run("revert shop 811 -m")
+        lib.check_equal(page.shell("dtctl get shop.db.host"), "db1")
 
 
 def test_undo(workspace):

@@ -29,16 +29,17 @@ def add_team(guarded, name, *flags):
 def reads_that_show(guarded, key, top, index):
     """Which of all ways of reading the past show the secret that `top`.db.pw had at an index."""
     before = int(index) - 1
+    since = "" if top == "kept" else f"--since {before}"
     shown = [
         line
         for line in (
             f"get {top}.db.pw --at {index}",
             f"ls -v {top}.db --at {index}",
-            f"export {top} --at {index} --reveal",
+            f"export {top} --at {index} --format json",
             f"diff {top} {index} --reveal",
             f"diff {top} {before} {index} --reveal",
-            f"log {top} --reveal",
-            f"log {top}.db.pw --reveal",
+            f"log {top} --reveal {since}",
+            f"log {top}.db.pw --reveal {since}",
             f"watch {top} --from {before} --count 1",
         )
         if SECRET in (ran := guarded.ask(key, *line.split(), code=None)).text + ran.err
@@ -51,7 +52,7 @@ def reads_that_show(guarded, key, top, index):
 
 
 def test_a_new_reader_sees_no_value_that_left_before_its_grant(workspace: Workspace) -> None:
-    guarded = Guarded(workspace, groups="1,2", console=PORT)
+    guarded = Guarded(workspace, groups="1,2", console=f"tcp://127.0.0.1:{lib.free_ports(1)[0]}")
     guarded.admin("mount", "far", "2")
     guarded.admin("versions", "kept", "--count", "9")
     guarded.admin("mkdir", "vault")
@@ -72,7 +73,7 @@ def test_a_new_reader_sees_no_value_that_left_before_its_grant(workspace: Worksp
             guarded.cluster.nodes[1].restart()
         for top, index in indexes.items():
             shown = reads_that_show(guarded, trusted, top, index)
-            check_equal(len(shown), 10, shown)
+            check_equal(len(shown), 9 if restarts else 10, shown)  # A watch starts no replay.
             for key in new, member:
                 check_equal(reads_that_show(guarded, key, top, index), [], f"{key} at {top}")
                 guarded.ask(key, "revert", top, index, code=1)
@@ -87,7 +88,10 @@ def test_a_new_reader_sees_no_value_that_left_before_its_grant(workspace: Worksp
     check_equal(guarded.admin("get", "near.db.host").text, "db2")
 
     check("since" not in guarded.admin("access", "show", "new").text, "times are shown on request")
-    check(re.search(f"since {TIME}", guarded.admin("access", "show", "new", "--with-past").text), "")
+    check(
+        re.search(f"since {TIME}", guarded.admin("access", "show", "new", "--with-past").text), ""
+    )
+    guarded.admin("access", "grant", "new", "write", "near", "--with-past", code=2)
     guarded.admin("access", "grant", "new", "all", "near", "--with-past")
     check(reads_that_show(guarded, new, "near", indexes["near"]), "the grant is extended")
     check_equal(reads_that_show(guarded, new, "far", indexes["far"]), [], "and only that one")
@@ -107,10 +111,8 @@ def test_a_new_team_does_not_inherit_the_past_of_its_name(workspace: Workspace) 
     check(reads_that_show(guarded, new, "teams.shop", index), "unless it is given that")
 
 
-def past_of(guarded, name, key):
-    rows = dict(
-        line.split("\t")[-2:] for line in guarded.ask(key, "team", "show", name).lines if line
-    )
+def past_of(guarded, key):
+    rows = dict(line.split("\t")[-2:] for line in guarded.ask(key, "team", "show").lines if line)
     return rows["past"].removeprefix("since ")
 
 
@@ -124,7 +126,7 @@ def test_a_team_keeps_its_past_whatever_the_others_write(workspace: Workspace) -
     guarded.admin("move-subtree", "teams.quiet", "--to", "1")
     guarded.ask(quiet, "put", "teams.quiet.price", "bad")
     first = write(guarded, "put teams.busy.report 1", busy)
-    starts = past_of(guarded, "quiet", quiet), past_of(guarded, "busy", busy)
+    starts = past_of(guarded, quiet), past_of(guarded, busy)
 
     report = Path(workspace.path, "report")
     for number in range(60):  # Every other write is refused.
@@ -136,9 +138,9 @@ def test_a_team_keeps_its_past_whatever_the_others_write(workspace: Workspace) -
         lambda: guarded.admin("get", "teams.busy.report", "--at", first, code=None).code != 0,
         "the group's log has lost the busy team's first write",
     )
-    check_equal(past_of(guarded, "quiet", quiet), starts[0])
-    check(past_of(guarded, "busy", busy) > starts[1], "the busy team has shortened its own past")
-    check("good" in guarded.ask(quiet, "log", "teams.quiet").text, "the log has the first write")
+    check_equal(past_of(guarded, quiet), starts[0])
+    check(past_of(guarded, busy) > starts[1], "the busy team has shortened its own past")
+    check("good" in guarded.ask(quiet, "log", "teams.quiet", "--since", starts[0]).text, "its log")
     guarded.ask(quiet, "revert", "teams.quiet", good)
     check_equal(guarded.admin("get", "teams.quiet.price").text, "good")
 

@@ -75,13 +75,14 @@ def _check_that_shop_sees_only_itself(guarded: Guarded, key: str) -> None:
         ("quota show", 0, "m.teams.shop\tok"),
         ("limit show", 0, "shop\tconnections\t100"),
         ("topic list", 0, "m.teams.shop.feed"),
+        ("team show", 0, "shop\tpast\tsince "),
         ("usage --own", 0, "shop\ttopics\tgroup 2\t2 of"),
         ("usage shop", 0, "shop\trequest-bytes\tnode 1"),
         ("usage", DENIED, "quota on m.teams.shop\tkeys"),
     ):
         said = guarded.ask(key, *command.split(), code=code).text
         check(expected in said and "rival" not in said and "all clients" not in said, said)
-    for command in "usage rival", "limit show rival", "team show":
+    for command in "usage rival", "limit show rival", "team show rival":
         check_equal(guarded.ask(key, *command.split(), code=DENIED).text, "")
 
 

@@ -564,7 +564,9 @@ def test_a_mistyped_path_is_noticed(workspace: Workspace) -> None:
     _says(_run(node, "forget --versions v.typo", 3), "nothing was erased")
     _run(node, f"get v.secret --at {index}")
     for erased in 1, 0:
-        check_equal(_run(node, "forget --versions v.secret --yes -o json").record()["erased"], erased)
+        check_equal(
+            _run(node, "forget --versions v.secret --yes -o json").record()["erased"], erased
+        )
 
 
 if __name__ == "__main__":

@@ -610,16 +610,26 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     return rc || !roles ? rc : s_note_role (self, self->args.arguments[3]);
 }
 
+static bool s_concerns_past (const dtctl_args_t *args)
+{
+    static const char *const readers[] = {"list", "read", "watch", "all", "admin", "role"};
+    const bool grants = strcmp (args->arguments[0], "grant") == 0 && args->arguments_count > 2;
+    for (size_t i = 0; grants && i < sizeof readers / sizeof *readers; i++) {
+        if (strcmp (args->arguments[2], readers[i]) == 0) {
+            return true;
+        }
+    }
+    return strcmp (args->arguments[0], "show") == 0;
+}
+
 static int dtctl_access (dtctl_t *self)
 {
     static const char *const verbs[] = {"add", "grant", "revoke", "show", "rm", "check"};
     const char *verb = self->args.arguments[0];
     const char *name = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
-    if (dtctl_args_has (&self->args, "with-past") && strcmp (verb, "show") != 0 &&
-        (strcmp (verb, "grant") != 0 ||
-         (self->args.arguments_count > 2 && strcmp (self->args.arguments[2], "key") == 0))) {
-        return dtctl_usage (self, "--with-past is only for access show, and for a grant of a "
-                                  "permission or a role");
+    if (dtctl_args_has (&self->args, "with-past") && !s_concerns_past (&self->args)) {
+        return dtctl_usage (self, "--with-past is only for access show, and for a grant of list, "
+                                  "read, watch, all or a role");
     }
     if (strcmp (verb, "init") == 0) {
         return s_init (self, name);

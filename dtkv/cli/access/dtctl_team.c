@@ -181,7 +181,7 @@ const dtctl_command_t dtctl_command_team = {
     "        groups. The directory must not be or contain that of another team. The team also\n"
     "        gets `all` on once.NAME, with a quota of its own, for the markers of numbered requests\n"
     "show    print the directory, quota, limits and permissions of all teams, or of NAME, and\n"
-    "        how far back each team's own past reaches\n"
+    "        how far back each team's own past reaches. A team sees only itself\n"
     "\n"
     "Run add again to complete the setup or to change it. What you leave out stays as it is: the\n"
     "defaults are only for a new team. To suspend a team, revoke both `all` and `create`. It stays\n"

@@ -1,11 +1,11 @@
 #include "dtkv/service/access/access_grants.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/client/wire/client_paths.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/service/access/access_rule.h"
 #include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -78,18 +78,23 @@ int access_rights_of (service_caller_t *caller, dt_bytes_t name, dt_bytes_t path
     return access_rule_end (&rule);
 }
 
-int access_own_rights (service_caller_t *caller, dt_bytes_t path, uint32_t *rights)
+int access_own_name (service_caller_t *caller, char name[ACCESS_NAME_BYTES])
 {
     access_rule_t own = access_rule (caller, DTKV_OWN_PATH, dt_text (""));
-    if (access_rule_read (&own)) {
-        const dt_bytes_t name = dt_bytes (own.text.data, own.text.bytes);
-        *rights = own.exists ? PROTOCOL_RIGHT_ADMIN | PROTOCOL_RIGHT_OPERATE : ACCESS_NO_RULES;
-        // Only the local administrator, who has no rule, has a space in its name.
-        if (own.exists && !memchr (name.data, ' ', name.bytes)) {
-            own.rc = access_rights_of (caller, name, path, rights);
-        }
-    }
+    const bool exists = access_rule_read (&own) && own.exists;
+    (void) snprintf (name, ACCESS_NAME_BYTES, "%.*s", exists ? (int) own.text.bytes : 0,
+                     exists ? (const char *) own.text.data : "");
     return access_rule_end (&own);
+}
+
+int access_own_rights (service_caller_t *caller, dt_bytes_t path, uint32_t *rights)
+{
+    char name[ACCESS_NAME_BYTES];
+    const int rc = access_own_name (caller, name);
+    *rights = *name ? PROTOCOL_RIGHT_ADMIN | PROTOCOL_RIGHT_OPERATE : ACCESS_NO_RULES;
+    // Only the local administrator, who has no rule, has a space in its name.
+    return *name && !strchr (name, ' ') ? access_rights_of (caller, dt_text (name), path, rights)
+                                        : rc;
 }
 
 static void s_add_path (void *user, const access_grant_t *grant)

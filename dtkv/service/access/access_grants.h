@@ -3,7 +3,7 @@
 #ifndef ACCESS_GRANTS_H
 #define ACCESS_GRANTS_H
 
-#include "dtkv/service/service_caller.h"
+#include "dtkv/service/access/access_rule.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 typedef struct {
@@ -28,6 +28,9 @@ int access_rights_of (service_caller_t *caller, dt_bytes_t name, dt_bytes_t path
 // The same for the caller. Without access rules, it has ACCESS_NO_RULES, which includes all rights.
 constexpr uint32_t ACCESS_NO_RULES = UINT32_MAX;
 int access_own_rights (service_caller_t *caller, dt_bytes_t path, uint32_t *rights);
+
+// The caller's name, which is empty without access rules.
+int access_own_name (service_caller_t *caller, char name[ACCESS_NAME_BYTES]);
 
 // The subtrees in which some permission is granted. Only `rights` is set at first.
 typedef struct {

@@ -622,15 +622,24 @@ int access_team_show (const access_team_t *team, service_caller_t *caller)
                                                          .path = dt_text ("teams"),
                                                          .group = team->group});
     int rc = 0;
-    if (team->name) {
-        access_rule_t rule = access_rule (caller, DTKV_ACCESS_PATH_WHO, dt_text (team->name));
+    const char *name = team->name;
+    char own[ACCESS_NAME_BYTES];
+    const dt_call_options_t options = caller->options (caller, 0);
+    if (!name &&
+        dt_client_get (caller->client, dt_text (DTKV_ACCESS_PATH_WHO), &options, NULL) ==
+            DT_DENIED &&
+        access_own_name (caller, own) == 0) {
+        name = own;
+    }
+    if (name) {
+        access_rule_t rule = access_rule (caller, DTKV_ACCESS_PATH_WHO, dt_text (name));
         if (access_rule_read (&rule) && rule.exists) {
             s_show (&self, rule.name, dt_bytes (rule.text.data, rule.text.bytes));
         }
         rc = access_rule_end (&rule);
         rc = rc || self.rc || self.lines.data
                  ? rc
-                 : service_refuse (caller, SERVICE_NOT_FOUND, "there is no team %s", team->name);
+                 : service_refuse (caller, SERVICE_NOT_FOUND, "there is no team %s", name);
     } else {
         rc = access_each (caller, "team show", DTKV_ACCESS_PATH_WHO, s_show, &self);
     }
