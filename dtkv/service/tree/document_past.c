@@ -294,7 +294,7 @@ static int s_choose_plain (s_choice_t *self, uint64_t *index, uint64_t *end)
         return 0;
     }
     const int kept = s_probe_versions (self, (dt_versions_diff_t){.index = *index});
-    if (kept == DT_SUCCESS) {
+    if (kept == DT_SUCCESS && *end == 0) { // Versions are compared only with the present.
         return 0;
     }
     const int code = s_probe (self, client_past_mark (*index));
