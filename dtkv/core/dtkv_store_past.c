@@ -81,7 +81,7 @@ static bool s_lacks_history (const dtkv_store_t *self, int code)
 }
 
 bool dtkv_store_wants_replay (const dtkv_store_t *self, const raft_past_query_t *query, int code,
-                              dtkv_focus_t *wanted, raft_past_start_t *start)
+                              raft_past_start_t *start)
 {
     dtkv_request_t request;
     if (!s_lacks_history (self, code) || !s_decode_marked (self, query, &request)) {
@@ -95,8 +95,16 @@ bool dtkv_store_wants_replay (const dtkv_store_t *self, const raft_past_query_t 
     if (self->setbacks.count > 0) { // The replay must see where the clock went wrong.
         start->index = 0;
     }
-    dtkv_focus_add (wanted, (msgpack_slice_t){request.path.data, request.path.bytes});
     return true;
+}
+
+void dtkv_store_add_query (const dtkv_store_t *self, const raft_past_query_t *query,
+                           dtkv_focus_t *focus)
+{
+    dtkv_request_t request;
+    if (s_decode_marked (self, query, &request)) {
+        dtkv_focus_add (focus, (msgpack_slice_t){request.path.data, request.path.bytes});
+    }
 }
 
 // --- the replay ----------------------------------------------------------------------------------
@@ -136,24 +144,22 @@ void dtkv_store_note_writer (dtkv_store_t *self, const dt_entry_t *entry)
 }
 
 // The history has overflowed, and has lost what a read asks for.
-static int s_on_overflow (dtkv_store_t *replay, msgpack_slice_t path, dtkv_focus_t *wanted)
+static int s_on_overflow (dtkv_store_t *replay, msgpack_slice_t path)
 {
     const dtkv_focus_t *focus = replay->history.focus;
-    dtkv_focus_deinit (wanted);
     if (focus->count > 1 || focus->paths[0].bytes < path.bytes) {
-        dtkv_focus_add (wanted, path);
-        return RAFT_PAST_NOT_RECORDED;
+        return RAFT_PAST_CROWDED;
     }
     dt_buffer_clear (replay->why);
     return dtkv_refuse (replay->why, DTKV_COMPACTED,
-                        "more than %llu MiB have changed at this path since then; give a later "
-                        "time, or the directories below it one by one",
-                        (unsigned long long) replay->history.bytes_max >> 20);
+                        "the changes at this path since then take more than the %llu MiB of memory "
+                        "that the node can spare for them (memory-max); give a later time, or the "
+                        "paths below it one by one",
+                        (unsigned long long) (replay->history.bytes_max - 1) / (1024 * 1024) + 1);
 }
 
 int dtkv_store_read_replay (dtkv_store_t *replay, const dtkv_store_t *live, uint64_t who,
-                            const raft_past_query_t *query, dtkv_focus_t *wanted,
-                            dt_buffer_t *reply)
+                            const raft_past_query_t *query, dt_buffer_t *reply)
 {
     dtkv_request_t request;
     (void) s_decode_marked (live, query, &request);
@@ -161,7 +167,6 @@ int dtkv_store_read_replay (dtkv_store_t *replay, const dtkv_store_t *live, uint
     const dtkv_focus_t *focus = replay->history.focus;
     if (!(query->operation == PROTOCOL_GET_AT ? dtkv_focus_meets (focus, path)
                                               : dtkv_focus_has_subtree (focus, path))) {
-        dtkv_focus_add (wanted, path);
         return RAFT_PAST_NOT_RECORDED;
     }
     // The read has already waited for the holds that it met in the group's own store.
@@ -176,7 +181,7 @@ int dtkv_store_read_replay (dtkv_store_t *replay, const dtkv_store_t *live, uint
         return code;
     }
     if (dtkv_history_complete_after (&replay->history) > replay->history_start) {
-        return s_on_overflow (replay, path, wanted);
+        return s_on_overflow (replay, path);
     }
     return protocol_why_reason (replay->why, code) == 0 ? RAFT_PAST_TOO_SHORT : code;
 }

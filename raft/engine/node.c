@@ -644,11 +644,11 @@ static void s_trim_thread (void *argument)
     dt_heap_trim_thread ();
 }
 
-// The C library keeps the memory of a closed group, and what a new one needed to catch up. Trimming
+// The C library keeps the memory of a closed group or a replay, and what a new one needed to catch up. Trimming
 // holds up allocations, so a series of such changes shares one trim.
 static void s_trim_after_changes (node_t *self, int64_t now_ns)
 {
-    const uint32_t changes = raft_node_group_changes (self->node);
+    const uint32_t changes = raft_node_memory_changes (self->node);
     if (self->changes_trim_ns != 0 && now_ns >= self->changes_trim_ns) {
         self->changes_trim_ns = 0;
         dt_heap_trim ();

@@ -11,6 +11,7 @@ void node_options_take (raft_node_options_t *options, const node_config_t *confi
     options->election_timeout_ms = config->election_timeout_ms;
     options->heartbeat_ms = config->heartbeat_ms;
     options->presets = config->presets;
+    options->replay_ceiling_bytes = config->memory_max;
     options->past_age_ms = config->past_age_ms;
     options->catch_up_rate = config->catch_up_rate;
     options->default_group = config->groups_count ? config->groups[0] : DEFAULT_GROUP;

@@ -225,6 +225,10 @@ static void s_settle (raft_machine_host_t *self)
         self->spent_ns = spent_ns;
     }
     raft_machine_push (self);
+    if (__builtin_expect (self->frees_replay, 0) && !self->push_more) {
+        self->frees_replay = false;
+        atomic_fetch_add (&self->held_budget->releases, 1);
+    }
     if (self->chunk_due_ns != FIBER_FOREVER && self->env->now_ns (self->env) >= self->chunk_due_ns) {
         raft_machine_snapshot_next (self);
     }

@@ -113,6 +113,7 @@ struct raft_machine_host {
     raft_held_budget_t *held_budget; // these.
     raft_machine_past_t *past_reads; // Owned: the replay, and the reads that wait for it; or NULL.
     int64_t past_due_ns;             // When they need their next turn; 0: at once.
+    bool frees_replay;               // The machine is still freeing the keys of a large one.
     uint64_t replays;                // How many there have been.
 };
 

@@ -2,6 +2,9 @@
 //
 // A group has at most one replay. A read that it cannot answer makes the next one, which serves the earlier
 // readers too. A read waits for a second and is then refused, but the replay goes on, so the client can ask again.
+//
+// Readers (net_client_owner) share the places of the reads equally, and take turns for answers and for replays.
+// If a common replay runs out of memory or meets damage, each reader gets one for itself for a while.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,26 +19,46 @@
 #define MS INT64_C (1000000)
 
 enum {
-    READS_MAX = 64,   // Further ones are told at once to ask again.
-    WAIT_MS = 1000,   // Of one read.
-    IDLE_MS = 30000,  // A replay that nobody has asked for so long is dropped,
-    FAILED_MS = 2000, // and one that has failed sooner.
-    LOOK_MS = 100,    // Between checks of its memory.
-    TEXT_BYTES = 200,
+    READS_MAX = 64,  // Further ones are told at once to ask again.
+    READERS_MAX = 2 * READS_MAX,
+    WAIT_MS = 1000,  // Of one read.
+    IDLE_MS = 30000, // A replay that nobody has asked for so long is dropped.
+    PAUSE_MS = 200,  // A reader that had an answer so recently probably has more to ask,
+    TURN_MS = 2000,  // and keeps the replay for this long, or for as long as it took to make.
+    APART_MS = 60000, // So long, each reader gets a replay for itself.
+    LOOK_MS = 100,   // Between checks of its memory.
+    TEXT_BYTES = 320,
 };
 
 typedef struct {
+    uint64_t owner; // 0: the row is free.
+    uint32_t reads; // That are waiting.
+    bool needs_oldest; // A later base has been too short for it.
+    int64_t asked_ns, answered_ns;
+    uint64_t answer, replay; // The numbers of its last ones, by which the turns go.
+} s_reader_t;
+
+typedef struct {
     net_requests_t *requests; // Owned: one read.
+    s_reader_t *reader;
     raft_past_start_t start;
     uint64_t applied; // It must see this entry.
     int64_t due_ns;
+    int lack; // Why the present replay has no answer; 0 if it has not been asked.
 } s_read_t;
 
 struct raft_machine_past {
-    raft_replay_t *replay; // Owned, or NULL.
-    int64_t asked_ns;      // When a read came last.
+    raft_replay_t *replay;   // Owned, or NULL.
+    s_reader_t *reader;      // Whose turn that is,
+    raft_past_start_t start; // and where its read must begin.
+    bool is_earlier;         // The replay begins earlier, for other readers.
+    int64_t begun_ns, current_ns; // When it began, and when it was first current, or 0.
+    int64_t apart_until_ns;
+    int64_t asked_ns; // When a read came last.
+    uint64_t answers;
     uint32_t count;
     s_read_t reads[READS_MAX];
+    s_reader_t readers[READERS_MAX];
 };
 
 static raft_past_query_t s_query (const net_request_t *request)
@@ -46,6 +69,11 @@ static raft_past_query_t s_query (const net_request_t *request)
 static raft_past_start_t s_earlier (raft_past_start_t one, raft_past_start_t other)
 {
     return (raft_past_start_t){MIN (one.wall_ms, other.wall_ms), MIN (one.index, other.index)};
+}
+
+static bool s_is_no_later (raft_past_start_t one, raft_past_start_t other)
+{
+    return one.wall_ms <= other.wall_ms && one.index <= other.index;
 }
 
 void raft_machine_note_past (raft_machine_host_t *self, const log_entry_t *first)
@@ -108,13 +136,27 @@ static void s_refuse_for_now (raft_machine_host_t *self, const net_requests_t *r
 }
 
 // Another replica may do better, which is what this reason tells the client.
-static void s_refuse_failed (raft_machine_host_t *self, const net_requests_t *requests, int failure)
+static void s_refuse_failed (raft_machine_host_t *self, const net_requests_t *requests,
+                             const raft_replay_t *replay)
 {
-    s_refuse (self, requests, 0, PROTOCOL_REASON_BEFORE_PAST,
-              failure == DT_ERR_NO_MEMORY
-                  ? "the node lacks the memory for a second copy of the group, which it needs to "
-                    "read its past; give it more memory"
-                  : "the files with this node's past are damaged or gone; a later time may work");
+    char text[TEXT_BYTES];
+    if (replay->failure == DT_ERR_NO_MEMORY) {
+        (void) snprintf (text, sizeof text,
+                         "the node lacks the memory for a second copy of group %u, which it needs "
+                         "to read its past: that takes %llu MiB, and %llu MiB are free; raise "
+                         "memory-max, or give the node more memory",
+                         self->group_id, (unsigned long long) (replay->needed_bytes >> 20) + 1,
+                         (unsigned long long) replay->room_bytes >> 20);
+    } else {
+        (void) snprintf (text, sizeof text,
+                         replay->failure == DT_ERR_FOREIGN
+                             ? "this node's old log of group %u does not lead to its present state, "
+                               "so the node does not trust it; a later time may work"
+                             : "the files with this node's past of group %u are damaged or gone; "
+                               "a later time may work",
+                         self->group_id);
+    }
+    s_refuse (self, requests, 0, PROTOCOL_REASON_BEFORE_PAST, text);
 }
 
 // Returns 0 if the read is answered, or else what ops.ask has returned.
@@ -132,7 +174,7 @@ static int s_ask (raft_machine_host_t *self, const raft_replay_t *replay,
         s_refuse_too_old (self, requests, 0);
         return 0;
     }
-    if (code == RAFT_PAST_TOO_SHORT || code == RAFT_PAST_NOT_RECORDED) {
+    if (code == RAFT_PAST_TOO_SHORT || code == RAFT_PAST_NOT_RECORDED || code == RAFT_PAST_CROWDED) {
         return code;
     }
     const dt_buffer_t *why = self->talk.why (replay->machine);
@@ -150,6 +192,51 @@ static int s_ask (raft_machine_host_t *self, const raft_replay_t *replay,
 }
 
 // --- waiting -------------------------------------------------------------------------------------
+
+static void s_drop_read (raft_machine_past_t *past, s_read_t *read)
+{
+    net_requests_free (read->requests);
+    read->reader->reads--;
+    *read = past->reads[--past->count];
+}
+
+static void s_put_off (raft_machine_host_t *self, s_read_t *read)
+{
+    s_refuse_for_now (self, read->requests, 0);
+    s_drop_read (self->past_reads, read);
+}
+
+// A new reader takes the row of the one that has not asked for the longest time.
+static s_reader_t *s_reader_of (raft_machine_past_t *past, uint64_t owner)
+{
+    s_reader_t *oldest = nullptr;
+    for (s_reader_t *reader = past->readers; reader < past->readers + READERS_MAX; reader++) {
+        if (reader->owner == owner) {
+            return reader;
+        }
+        oldest = reader->reads == 0 && (!oldest || reader->asked_ns < oldest->asked_ns) ? reader : oldest;
+    }
+    *oldest = (s_reader_t){.owner = owner};
+    return oldest;
+}
+
+// If all places are taken, the reader that has the most gives one up.
+static bool s_make_place (raft_machine_host_t *self, const s_reader_t *reader)
+{
+    raft_machine_past_t *past = self->past_reads;
+    if (past->count < READS_MAX) {
+        return true;
+    }
+    s_read_t *most = past->reads;
+    for (s_read_t *read = past->reads; read < past->reads + past->count; read++) {
+        most = read->reader->reads > most->reader->reads ? read : most;
+    }
+    if (most->reader->reads <= reader->reads + 1) {
+        return false;
+    }
+    s_put_off (self, most);
+    return true;
+}
 
 bool raft_machine_ask_past (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
                             int code)
@@ -169,112 +256,181 @@ bool raft_machine_ask_past (raft_machine_host_t *self, const net_requests_t *req
         self->past_reads = dt_zalloc (1, sizeof *self->past_reads);
     }
     raft_machine_past_t *past = self->past_reads;
-    past->asked_ns = self->env->now_ns (self->env);
-    if (past->count == READS_MAX) {
+    s_reader_t *reader = s_reader_of (past, net_client_owner (&requests->clients[requests->items[at].client]));
+    past->asked_ns = reader->asked_ns = self->env->now_ns (self->env);
+    if (!s_make_place (self, reader)) {
         s_refuse_for_now (self, requests, at);
         return true;
     }
-    past->reads[past->count++] = (s_read_t){
-        net_requests_copy (requests, at), start, self->machine->ops->applied (self->machine),
-        MIN (past->asked_ns + WAIT_MS * MS, requests->deadline_ns)};
+    reader->reads++;
+    past->reads[past->count++] =
+        (s_read_t){.requests = net_requests_copy (requests, at),
+                   .reader = reader,
+                   .start = start,
+                   .applied = self->machine->ops->applied (self->machine),
+                   .due_ns = MIN (past->asked_ns + WAIT_MS * MS, requests->deadline_ns)};
     self->past_due_ns = 0;
     return true;
 }
 
-static void s_drop_read (raft_machine_past_t *past, uint32_t at)
+// --- turns ---------------------------------------------------------------------------------------
+
+// The read that is next to get a replay, among those that the present one cannot answer; or NULL.
+static s_read_t *s_next_to_replay (raft_machine_past_t *past)
 {
-    net_requests_free (past->reads[at].requests);
-    past->reads[at] = past->reads[--past->count];
+    s_read_t *next = nullptr;
+    for (s_read_t *read = past->reads; read < past->reads + past->count; read++) {
+        if ((read->lack != 0 || !past->replay) &&
+            (!next || read->reader->replay < next->reader->replay)) {
+            next = read;
+        }
+    }
+    return next;
 }
 
-static void s_begin_replay (raft_machine_host_t *self, raft_past_start_t start)
+// The read that is next to be put to the replay, among those that it is far enough for; or NULL.
+static s_read_t *s_next_to_answer (raft_machine_past_t *past)
+{
+    s_read_t *next = nullptr;
+    for (s_read_t *read = past->reads; read < past->reads + past->count; read++) {
+        if (read->lack == 0 && read->applied <= past->replay->applied &&
+            (!next || read->reader->answer < next->reader->answer)) {
+            next = read;
+        }
+    }
+    return next;
+}
+
+// A command such as a revert is many reads in a row. It would need a replay for each if it lost this one
+// in between.
+static bool s_is_in_use (const raft_machine_past_t *past, const s_reader_t *next, int64_t now_ns)
+{
+    for (const s_reader_t *reader = past->readers; reader < past->readers + READERS_MAX; reader++) {
+        if (reader != next && reader->answered_ns != 0 && now_ns < reader->answered_ns + PAUSE_MS * MS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void s_begin_replay (raft_machine_host_t *self, const s_read_t *next, int64_t now_ns)
 {
     raft_machine_past_t *past = self->past_reads;
-    for (uint32_t i = 0; i < past->count; i++) {
-        start = s_earlier (start, past->reads[i].start);
+    const bool is_apart = now_ns < past->apart_until_ns;
+    const raft_past_start_t own = next->reader->needs_oldest ? (raft_past_start_t){} : next->start;
+    raft_past_start_t start = past->replay && !is_apart ? s_earlier (own, past->replay->start) : own;
+    if (is_apart) {
+        self->talk.past->forget_queries (self->machine);
+    }
+    for (s_read_t *read = past->reads; read < past->reads + past->count; read++) {
+        read->lack = 0;
+        if (read == next || !is_apart) {
+            const raft_past_query_t query = s_query (read->requests->items);
+            self->talk.past->note_query (self->machine, &query);
+            start = read == next ? start : s_earlier (start, read->start);
+        }
     }
     raft_replay_destroy (&past->replay);
     past->replay = raft_replay_new (self, start);
+    past->reader = next->reader;
+    past->reader->replay = past->replay->serial;
+    past->start = next->start;
+    past->is_earlier = !s_is_no_later (own, start);
+    past->begun_ns = now_ns;
+    past->current_ns = 0;
 }
 
-// Answer one read, or else prepare the replay for those that are left.
-static void s_serve (raft_machine_host_t *self)
+static void s_answer (raft_machine_host_t *self, s_read_t *read, int64_t now_ns)
 {
     raft_machine_past_t *past = self->past_reads;
-    raft_replay_t *replay = past->replay;
-    raft_past_start_t start = replay->start;
-    bool needs_another = false;
-    for (uint32_t i = 0; i < past->count; i++) {
-        const s_read_t *read = &past->reads[i];
-        if (read->applied > replay->applied) {
-            continue;
-        }
-        const int lack = s_ask (self, replay, read->requests);
-        if (lack == 0) {
-            s_drop_read (past, i);
-            return;
-        }
-        needs_another = true;
-        // Its own start has been tried, so only the oldest base is left.
-        if (lack == RAFT_PAST_TOO_SHORT && read->start.wall_ms >= replay->start.wall_ms &&
-            read->start.index >= replay->start.index) {
-            start = (raft_past_start_t){0};
-        }
+    read->reader->answer = ++past->answers;
+    read->lack = s_ask (self, past->replay, read->requests);
+    if (read->lack == 0) {
+        read->reader->answered_ns = now_ns;
+        s_drop_read (past, read);
+    } else if (read->lack == RAFT_PAST_CROWDED) {
+        past->apart_until_ns = now_ns + APART_MS * MS;
+    } else if (read->lack == RAFT_PAST_TOO_SHORT && s_is_no_later (past->replay->start, read->start)) {
+        read->reader->needs_oldest = true;
     }
-    if (needs_another) {
-        s_begin_replay (self, start);
+}
+
+// Take one step for the reads. Returns false if they have to wait for another reader's turn to end.
+static bool s_serve (raft_machine_host_t *self, int64_t now_ns)
+{
+    raft_machine_past_t *past = self->past_reads;
+    const s_read_t *lacking = s_next_to_replay (past);
+    const int64_t turn_ns = MAX (TURN_MS * MS, past->current_ns - past->begun_ns);
+    s_read_t *next = s_next_to_answer (past);
+    bool is_behind = false;
+    for (const s_read_t *read = past->reads; read < past->reads + past->count; read++) {
+        is_behind |= read->applied > past->replay->applied;
+    }
+    const bool is_idle = lacking && !next && !is_behind && !s_is_in_use (past, lacking->reader, now_ns);
+    if (lacking && (is_idle || now_ns > past->current_ns + turn_ns)) {
+        s_begin_replay (self, lacking, now_ns);
+    } else if (next) {
+        s_answer (self, next, now_ns);
+    } else if (is_behind) {
+        raft_replay_catch_up (past->replay);
     } else {
-        raft_replay_catch_up (replay);
+        return false;
     }
+    return true;
 }
 
-static void s_on_failure (raft_machine_host_t *self)
+// Reads that begin later than the one whose turn it was may not need the damaged files.
+static void s_on_failure (raft_machine_host_t *self, int64_t now_ns)
 {
     raft_machine_past_t *past = self->past_reads;
-    const int failure = past->replay->failure;
-    const bool is_outdated = past->replay->base < atomic_load (&self->past->index);
-    raft_replay_destroy (&past->replay);
-    while (!is_outdated && past->count > 0) { // Otherwise a later base is tried.
-        s_refuse_failed (self, past->reads->requests, failure);
-        s_drop_read (past, 0);
+    const raft_replay_t *replay = past->replay;
+    const bool lacks_memory = replay->failure == DT_ERR_NO_MEMORY;
+    const bool is_outdated = replay->base < atomic_load (&self->past->index); // A later base is tried.
+    if (!lacks_memory && !is_outdated) {
+        past->apart_until_ns = now_ns + APART_MS * MS;
     }
-}
-
-static int64_t s_due_ns (const raft_machine_past_t *past, int64_t now_ns)
-{
-    const bool can_serve =
-        past->count > 0 && (!past->replay || past->replay->state >= RAFT_REPLAY_CURRENT);
-    return can_serve ? 0 : MIN (past->replay->due_ns, now_ns + LOOK_MS * MS);
+    for (uint32_t i = past->count; i-- > 0;) {
+        s_read_t *read = &past->reads[i];
+        if (lacks_memory ||
+            (!is_outdated && !past->is_earlier && s_is_no_later (read->start, past->start))) {
+            s_refuse_failed (self, read->requests, replay);
+            read->reader->needs_oldest = false;
+            s_drop_read (past, read);
+        }
+    }
+    raft_replay_destroy (&past->replay);
 }
 
 void raft_machine_serve_past (raft_machine_host_t *self)
 {
     raft_machine_past_t *past = self->past_reads;
     if (!past->replay && past->count > 0) {
-        s_begin_replay (self, past->reads->start);
+        s_begin_replay (self, s_next_to_replay (past), self->env->now_ns (self->env));
     }
     if (past->replay) {
         raft_replay_work (past->replay);
     }
-    const raft_replay_state_t state = past->replay ? past->replay->state : RAFT_REPLAY_FAILED;
-    if (past->count > 0 && state == RAFT_REPLAY_CURRENT) {
-        s_serve (self);
-    } else if (past->count > 0 && state == RAFT_REPLAY_FAILED) {
-        s_on_failure (self);
-    }
     const int64_t now_ns = self->env->now_ns (self->env);
+    bool has_more = !past->replay;
+    if (past->replay && past->replay->state == RAFT_REPLAY_CURRENT) {
+        if (past->current_ns == 0) { // Its reader may be about to ask again.
+            past->current_ns = past->reader->answered_ns = now_ns;
+        }
+        has_more = past->count > 0 && s_serve (self, now_ns);
+    } else if (past->replay && past->replay->state == RAFT_REPLAY_FAILED && past->count > 0) {
+        s_on_failure (self, now_ns); // Otherwise the failure is kept for the reader's return.
+        has_more = true;
+    }
     for (uint32_t i = past->count; i-- > 0;) {
         if (past->reads[i].due_ns <= now_ns) {
-            s_refuse_for_now (self, past->reads[i].requests, 0);
-            s_drop_read (past, i);
+            s_put_off (self, &past->reads[i]);
         }
     }
-    const int64_t idle_ns = (state == RAFT_REPLAY_FAILED ? FAILED_MS : IDLE_MS) * MS;
     if (self->ending ||
-        (past->count == 0 && (!past->replay || now_ns > past->asked_ns + idle_ns))) {
+        (past->count == 0 && (!past->replay || now_ns > past->asked_ns + IDLE_MS * MS))) {
         raft_machine_end_past (self);
     } else {
-        self->past_due_ns = s_due_ns (past, now_ns);
+        self->past_due_ns = has_more ? 0 : MIN (past->replay->due_ns, now_ns + LOOK_MS * MS);
     }
     raft_machine_send_replies (self);
 }
@@ -291,8 +447,7 @@ void raft_machine_end_past (raft_machine_host_t *self)
         return;
     }
     while (past->count > 0) {
-        s_refuse_for_now (self, past->reads->requests, 0);
-        s_drop_read (past, 0);
+        s_put_off (self, past->reads);
     }
     raft_replay_destroy (&past->replay);
     self->talk.past->forget_queries (self->machine);

@@ -25,6 +25,7 @@ typedef struct {
 enum {
     RAFT_PAST_NOT_RECORDED = DT_MACHINE_STOP + 30, // A new replay would record what is asked for.
     RAFT_PAST_TOO_SHORT,                           // It began too late.
+    RAFT_PAST_CROWDED, // It has lost what is asked for, because it records too much else.
 };
 
 // `live` is the group's own machine.
@@ -36,16 +37,17 @@ typedef struct {
     // The machine has just refused a query with this code. Could a replay answer it, and from where?
     bool (*wants_replay) (dt_machine_t *live, const raft_past_query_t *query, int code,
                           raft_past_start_t *start);
-    // Make an empty machine for the queries that have wanted a replay since the last `forget_queries`.
+    // Make an empty machine for the queries that were noted since the last `forget_queries`.
     dt_machine_t *(*new_replay) (dt_machine_t *live);
+    void (*note_query) (dt_machine_t *live, const raft_past_query_t *query);
     void (*forget_queries) (dt_machine_t *live);
     // The replay has its first state, which is known to have been current at this time.
     void (*tell_start) (dt_machine_t *replay, uint64_t wall_ms);
     // Answer a query for the client that `live` was last told of. Returns its code, or one of those above.
     int (*ask) (dt_machine_t *live, dt_machine_t *replay, const raft_past_query_t *query,
                 dt_buffer_t *reply);
-    // The memory that a replay takes, or will soon.
-    uint64_t (*replay_bytes) (const dt_machine_t *live, const dt_machine_t *replay);
+    // Have a replay record no more than fits into so much memory. Returns what it takes, or will soon.
+    uint64_t (*fit) (const dt_machine_t *live, dt_machine_t *replay, uint64_t room_bytes);
     // Destroy a replay. The live machine frees the bulk of it later, in slices.
     void (*retire) (dt_machine_t *live, dt_machine_t **replay_p);
     // The earliest time that the machine answers for, if the oldest base is at `oldest`. Either time is 0

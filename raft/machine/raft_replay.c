@@ -11,6 +11,7 @@ enum {
     FEED_BYTES = 16 * 1024,
     READ_BYTES = 1024 * 1024,
     UNWRITTEN_NS = 5 * 1000 * 1000, // An entry can be applied before this node's disk has it.
+    LARGE_BYTES = 8 * 1024 * 1024, // So much memory is worth giving back to the system.
     LOADED_TIMES = 2, // A state takes at least so many times the size of its snapshot.
 };
 
@@ -31,6 +32,7 @@ static void s_release (raft_replay_t *self)
         self->piece = NULL;
     }
     log_batch_unref (&self->batch);
+    host->frees_replay |= self->charged_bytes >= LARGE_BYTES && host->held_budget;
     (void) raft_held_budget_charge (host->held_budget, &self->charged_bytes, 0);
 }
 
@@ -136,7 +138,7 @@ static int s_compare (raft_replay_t *self)
             host->env, actor_name (host->actor),
             "a replay of the past has not led to the state at entry %llu, so it is not used",
             (unsigned long long) self->target);
-        return DT_ERR_CORRUPT;
+        return DT_ERR_FOREIGN;
     }
     self->state = RAFT_REPLAY_CURRENT;
     self->due_ns = FIBER_FOREVER;
@@ -215,9 +217,13 @@ void raft_replay_take (raft_replay_t *self, actor_message_t *message)
 static bool s_fits (raft_replay_t *self)
 {
     const raft_machine_host_t *host = self->host;
-    const uint64_t bytes = host->talk.past->replay_bytes (host->machine, self->machine);
+    const uint64_t room = raft_held_budget_replay_room (host->held_budget, self->charged_bytes);
     const uint64_t least = self->state == RAFT_REPLAY_LOADING ? LOADED_TIMES * self->base_bytes : 0;
-    return raft_held_budget_charge (host->held_budget, &self->charged_bytes, MAX (bytes, least));
+    const uint64_t bytes = host->talk.past->fit (host->machine, self->machine, room);
+    self->needed_bytes = MAX (bytes, least);
+    self->room_bytes = room;
+    return self->needed_bytes <= room &&
+           raft_held_budget_charge (host->held_budget, &self->charged_bytes, self->needed_bytes);
 }
 
 // Free what the entries have removed. Returns whether there is more of it.

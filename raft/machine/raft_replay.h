@@ -21,7 +21,7 @@ typedef struct {
     raft_machine_host_t *host; // Borrowed.
     dt_machine_t *machine;     // Owned.
     raft_replay_state_t state;
-    int failure;     // NO_MEMORY; NOT_FOUND if its files have gone; or else they are damaged.
+    int failure;     // NO_MEMORY; FOREIGN for another digest; or else its files are damaged or gone.
     uint64_t serial; // It tells its answers from those for earlier replays.
     raft_past_start_t start; // As it was asked for.
     bool is_oldest;          // No replay can begin earlier.
@@ -36,6 +36,7 @@ typedef struct {
     uint64_t target, target_digest;
     int64_t due_ns; // When it can take its next step; FIBER_FOREVER while it waits for an answer.
     uint64_t charged_bytes; // See raft_held_budget.h.
+    uint64_t needed_bytes, room_bytes; // When it last looked at its memory.
 } raft_replay_t;
 
 raft_replay_t *raft_replay_new (raft_machine_host_t *host, raft_past_start_t start);

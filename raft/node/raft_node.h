@@ -106,6 +106,7 @@ typedef struct {
     int64_t slow_ns;                 // see net_options_t
     uint32_t segment_bytes;          // of the logs; 0: default
     uint64_t snapshot_after_entries; // 0: never by entries
+    uint64_t replay_ceiling_bytes;   // For the states and the replays of the past; 0: as in `memory`.
     uint64_t past_age_ms;            // For so long the groups keep old snapshots and entries,
     uint64_t past_bytes_max;         // as far as they fit into this space together.
     bool writes_gather;              // as if many groups wrote (net_crowd.h): for the simulator
@@ -224,8 +225,8 @@ raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id, raft_
 // Tell its groups that there are newer rules, on behalf of an actor that runs.
 void raft_node_pass_on_rules (raft_node_t *self, actor_t *from);
 
-// How many groups have been opened or closed since the node started. Any thread.
-uint32_t raft_node_group_changes (const raft_node_t *self);
+// How many groups have been opened or closed, and large replays freed, since the node started. Any thread.
+uint32_t raft_node_memory_changes (const raft_node_t *self);
 
 // The groups this node has a part in, ascending; the caller frees them. Any thread.
 uint32_t *raft_node_taking_part (raft_node_t *self, uint32_t *count);

@@ -50,6 +50,8 @@ void raft_node_init_budgets (raft_node_t *self, const raft_memory_t *memory)
     enum { SCRUB_BYTES_PER_SECOND = 8 * 1024 * 1024 };
     if (memory) {
         self->held_budget.ceiling_bytes = memory->ceiling_bytes;
+        const uint64_t own = self->options.replay_ceiling_bytes, ceiling = memory->ceiling_bytes;
+        self->held_budget.replay_ceiling_bytes = own && (!ceiling || own < ceiling) ? own : ceiling;
         self->held_budget.states_bytes = &memory->bytes;
     }
     self->topic_budget.bytes_max = s_uncommitted_bytes_max (memory) / 2;
@@ -640,9 +642,9 @@ int raft_node_close_group (raft_node_t *self, uint32_t group_id)
     return 0;
 }
 
-uint32_t raft_node_group_changes (const raft_node_t *self)
+uint32_t raft_node_memory_changes (const raft_node_t *self)
 {
-    return atomic_load (&self->group_changes);
+    return atomic_load (&self->group_changes) + atomic_load (&self->held_budget.releases);
 }
 
 int raft_node_open_group (raft_node_t *self, const raft_node_group_t *group)

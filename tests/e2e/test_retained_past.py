@@ -1,16 +1,26 @@
 """The limits of the retained log and of its replays: age, disks, memory, and fairness between readers."""
 
 import contextlib
+import itertools
 import os
+import re
 import shutil
 import subprocess
+import threading
 import time
+import urllib.parse
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
 from pathlib import Path
 
 import lib
 from helpers import journal
+from helpers.access import Guarded, connect
 from helpers.backups import moment_now
+from helpers.console import Http
+from helpers.monitoring import ANY_PORT
 from lib import check, check_equal, until
+from operation_names import Op
 
 SECRET = "correct-horse-battery"
 
@@ -112,6 +122,105 @@ def test_a_full_disk_takes_only_the_past_of_its_own_groups(workspace):
             check_equal(past_bytes(other), before, f"the past of group {other}")
             check_equal(node.ctl("-g", other, "get", "--at", then, "k").text, "good")
             node.kill()
+
+
+# --- replays ---------------------------------------------------------------------------------------
+
+
+def memory_mib(node, figure):
+    status = Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(re.search(rf"{figure}:\s+(\d+)", status)[1]) // 1024
+
+
+def test_a_replay_stays_within_memory_max_and_gives_its_memory_back(workspace):
+    node = workspace.node(memory_max="128MiB", past_bytes_max="1GiB", max_clients=100)
+    node.ctl("put", "-p", "shop.price", "good")
+    then = moment_now()
+    node.ctl("put", "shop.price", "bad")
+    write_much(node, "shop.report", 250)
+    before, peak = memory_mib(node, "VmRSS"), memory_mib(node, "VmHWM")
+    said = node.ctl("diff", "shop", then, code=None).err
+    check("can spare for them (memory-max)" in said, said)
+    during = memory_mib(node, "VmRSS")
+    check(memory_mib(node, "VmHWM") < peak + 128, f"the peak has risen from {peak} MiB")
+    check_equal(node.ctl("get", "--at", then, "shop.price").text, "good", "a path with few changes")
+    until(
+        lambda: memory_mib(node, "VmRSS") < before + 20,
+        f"the node has gone from {during} back to {before} MiB",
+        period_s=0.2,
+    )
+
+
+def expect_failure(node, then, why):
+    """Each interface says why, at its first attempt."""
+    for command in ("get", "k", "--at"), ("diff", "k"), ("log", "k", "--since"), ("revert", "k"):
+        ran = node.ctl(*command, then, code=None)
+        check(ran.code != 0 and why in ran.err, ran)
+    answer = Http(node).ask("GET", f"/v1/keys/k?at={urllib.parse.quote(then)}")
+    check(answer.status == 410 and why in answer.json()["detail"], answer.json())
+
+
+def node_with_a_mistake(workspace, **settings):
+    """Its past begins at a snapshot, and only a replay reaches the time that is returned."""
+    sizes = {"segment_size": "1MiB", "history_bytes_max": "128KiB"}
+    node = workspace.node(console=ANY_PORT, **sizes, **settings)
+    node.ctl("put", "k", "good")
+    node.ctl("forget", "--versions", "--yes", "k")
+    until(Path(node.data_dir, "groups/1/log/erased").exists, "the first snapshot is taken")
+    then = moment_now()
+    node.ctl("put", "k", "bad")
+    write_much(node, "filler", 4)
+    return node, then
+
+
+def test_a_replay_that_does_not_fit_says_so(workspace):
+    node, then = node_with_a_mistake(workspace, memory_max="8MiB")
+    for number in range(5):
+        node.ctl("put", f"large{number}", "-", stdin=bytes(1000000))
+    expect_failure(node, then, "lacks the memory for a second copy")
+
+
+def test_a_replay_whose_file_is_missing_says_so(workspace):
+    node, then = node_with_a_mistake(workspace)
+    node.ctl("snapshot", "take")
+    later = moment_now()
+    node.ctl("put", "k", "worse")
+    write_much(node, "filler", 1)
+    sorted(Path(node.data_dir).glob("groups/1/log/*.log"))[2].unlink()
+    expect_failure(node, then, "damaged or gone")
+    check_equal(node.ctl("get", "--at", later, "k").text, "bad")
+
+
+def flood(client, time_ms, stop):
+    """Keep 200 reads of different paths under way."""
+    numbers = itertools.count()
+    while not stop.is_set():
+        paths = [f"busy{next(numbers) % 5000}.settings.plan" for _ in range(200)]
+        for sent in [client.send(Op.GET_AT, [path, 1 << 62 | time_ms]) for path in paths]:
+            client.wait(sent)
+
+
+def test_many_reads_of_one_principal_leave_another_its_turn(workspace):
+    """The busy one's paths have only the root in common, whose changes do not fit into the memory."""
+    guarded = Guarded(workspace, memory_max="32MiB", history_bytes_max="128KiB")
+    guarded.admin("put", "-p", "quiet.price", "good")
+    busy = guarded.add("busy", "all .")
+    quiet = guarded.add("quiet", "all quiet")
+    then = moment_now()
+    guarded.admin("put", "quiet.price", "bad")
+    lines = "".join(f"put filler {os.urandom(1 << 16).hex()}\n" for _ in range(400))
+    guarded.run("-e", guarded.cluster.endpoints, "batch", "-", stdin=lines.encode())
+    stop = threading.Event()
+    with contextlib.closing(connect(guarded, busy)) as client, ThreadPoolExecutor() as pool:
+        time_ms = int(datetime.fromisoformat(then).timestamp() * 1000)
+        flooding = pool.submit(flood, client, time_ms, stop)
+        try:
+            time.sleep(1)
+            guarded.ask(quiet, "-t", "30s", "revert", "quiet", then)
+        finally:
+            stop.set()
+        flooding.result()
+    check_equal(guarded.admin("get", "quiet.price").text, "good")
 
 
 if __name__ == "__main__":

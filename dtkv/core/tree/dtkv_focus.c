@@ -43,6 +43,35 @@ static void s_remove (dtkv_focus_t *self, uint32_t at)
     self->paths[self->count] = (dt_buffer_t){0};
 }
 
+// Put a subtree in the place of those below it. The path may point into one of them.
+static void s_cover (dtkv_focus_t *self, msgpack_slice_t path)
+{
+    dt_buffer_t top = {};
+    dt_buffer_append (&top, path.data, path.bytes);
+    for (uint32_t i = self->count; i-- > 0;) {
+        if (s_is_below (dtkv_slice_of (&self->paths[i]), dtkv_slice_of (&top))) {
+            s_remove (self, i);
+        }
+    }
+    self->paths[self->count++] = top;
+}
+
+// The longest path that has two of the subtrees below it.
+static msgpack_slice_t s_deepest_fork (const dtkv_focus_t *self)
+{
+    msgpack_slice_t deepest = {};
+    for (uint32_t i = 0; i < self->count; i++) {
+        for (uint32_t j = 0; j < i; j++) {
+            msgpack_slice_t above = dtkv_slice_of (&self->paths[i]);
+            while (above.bytes > deepest.bytes && !s_is_below (dtkv_slice_of (&self->paths[j]), above)) {
+                above = s_parent (above);
+            }
+            deepest = above.bytes > deepest.bytes ? above : deepest;
+        }
+    }
+    return deepest;
+}
+
 void dtkv_focus_add (dtkv_focus_t *self, msgpack_slice_t path)
 {
     if (dtkv_focus_has_subtree (self, path)) {
@@ -54,15 +83,10 @@ void dtkv_focus_add (dtkv_focus_t *self, msgpack_slice_t path)
             path = parent;
         }
     }
-    for (uint32_t i = self->count; i-- > 0;) {
-        if (s_is_below (dtkv_slice_of (&self->paths[i]), path)) {
-            s_remove (self, i);
-        }
+    s_cover (self, path);
+    if (self->count > DTKV_FOCUS_PATHS_MAX) {
+        s_cover (self, s_deepest_fork (self));
     }
-    if (self->count == DTKV_FOCUS_PATHS_MAX) {
-        s_remove (self, 0);
-    }
-    dt_buffer_append (&self->paths[self->count++], path.data, path.bytes);
 }
 
 void dtkv_focus_copy (dtkv_focus_t *self, const dtkv_focus_t *other)

@@ -13,7 +13,7 @@ enum { DTKV_FOCUS_PATHS_MAX = 16 };
 
 // All zero is empty.
 typedef struct dtkv_focus {
-    dt_buffer_t paths[DTKV_FOCUS_PATHS_MAX]; // The tops of the subtrees, oldest first.
+    dt_buffer_t paths[DTKV_FOCUS_PATHS_MAX + 1]; // The tops of the subtrees, and a place for adding one.
     uint32_t count;
     dt_buffer_t writes; // Fixed-size rows in the order of their indexes,
     dt_buffer_t texts;  // and their names and messages.
@@ -29,8 +29,8 @@ typedef struct {
 
 void dtkv_focus_deinit (dtkv_focus_t *self);
 
-// Add a subtree, if need be in the place of the oldest one. Two siblings become their parent, because a
-// script that reads one key after another would otherwise need a replay for each.
+// Add a subtree. Two siblings become their parent, because a script that reads one key after another would
+// otherwise need a replay for each. If there are too many, the two nearest become the directory above both.
 void dtkv_focus_add (dtkv_focus_t *self, msgpack_slice_t path);
 
 // Copy the subtrees into an empty focus.
