@@ -73,6 +73,7 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     self->tree.group_id = options->group_id;
     self->tree.history = options->history_bytes_max ? &self->history : NULL;
     if (options->teams_budget) {
+        self->past_age_ms = options->teams_budget->age_ms;
         (void) dtkv_teams_new (&self->tree, options->teams_budget, options->memory);
     }
     self->tree.audit = options->audit;

@@ -172,6 +172,7 @@ int dtkv_store_read_replay (dtkv_store_t *replay, const dtkv_store_t *live, uint
     // The read has already waited for the holds that it met in the group's own store.
     replay->reads_stale = true;
     replay->read_wall_ms = live->read_wall_ms;
+    replay->past_age_ms = live->past_age_ms;
     dtkv_store_guard_by (replay, dtkv_store_access (live));
     const int code =
         dtkv_store_read_for (replay, who, query->operation, query->body, query->bytes, 0, reply);

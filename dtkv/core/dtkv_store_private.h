@@ -43,6 +43,7 @@ struct dtkv_store {
     uint64_t pace_bytes;   // so much was changed, in the history's measure
     uint64_t applied_index;
     uint64_t cluster_time_ms;
+    uint64_t past_age_ms;      // As in dtkv_view_t. It is not replicated.
     uint64_t read_wall_ms;     // See dtkv_store_tell_wall_time. It is not replicated.
     dtkv_snapshot_t *snapshot; // borrowed: the one under way, or NULL
     dtkv_act_fn *on_act;       // as the options say

@@ -121,7 +121,7 @@ static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
     }
     const uint64_t until =
         dtkv_tracks_same_until (self->tree.tracks, &request->path, request->scan.index);
-    if (until == request->scan.index) {
+    if (until <= request->scan.index) {
         return operation;
     }
     const bool is_present = until == self->applied_index;
@@ -186,9 +186,19 @@ typedef struct {
     const dtkv_permit_t *permit;
 } s_read_t;
 
+// The revisions of etcd's clients last until those compact them.
+static uint64_t s_past_age_ms (const dtkv_store_t *self, const dtkv_request_t *request)
+{
+    const bool is_revision =
+        self->tree.tracks && !self->history.focus &&
+        dtkv_tracks_same_until (self->tree.tracks, &request->path, self->applied_index) != 0;
+    return is_revision ? 0 : self->past_age_ms;
+}
+
 static int s_read (const dtkv_store_t *self, s_read_t read, dt_buffer_t *reply)
 {
-    const dtkv_view_t view = dtkv_store_view (self, read.now_ms, read.permit);
+    dtkv_view_t view = dtkv_store_view (self, read.now_ms, read.permit);
+    view.past_age_ms = s_past_age_ms (self, read.request);
     int code;
     if (s_answers_past (self, &view, &read.operation, read.request, reply, &code)) {
         return code;

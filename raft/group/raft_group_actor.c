@@ -471,6 +471,12 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
             raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE});
         }
         break;
+    case SNAPSHOT_STALE:
+        raft_group_step (self, &(raft_event_t){
+                                   .kind = RAFT_EVENT_SNAPSHOT_TAKE,
+                                   .snapshot_take.bad_index = ((snapshot_erase_t *) message)->index,
+                               });
+        break;
     case SNAPSHOT_UNUSABLE:
         raft_group_on_snapshot_unusable (self, (snapshot_reuse_t *) message);
         break;

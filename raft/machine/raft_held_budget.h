@@ -32,7 +32,8 @@ static inline bool raft_held_budget_charge (raft_held_budget_t *self, uint64_t *
 }
 
 // The memory that a replay may take, including what it has been charged. `self` may be NULL.
-static inline uint64_t raft_held_budget_replay_room (const raft_held_budget_t *self, uint64_t charged)
+static inline uint64_t raft_held_budget_replay_room (const raft_held_budget_t *self,
+                                                     uint64_t charged)
 {
     if (!self || self->replay_ceiling_bytes == 0) {
         return UINT64_MAX;

@@ -217,6 +217,9 @@ void raft_machine_refuse_held (raft_machine_host_t *self, int rc);
 bool raft_machine_ask_past (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
                             int code);
 
+// Have the machine drop the earlier values that are too old at a wall time, before it is saved.
+void raft_machine_expire_past (raft_machine_host_t *self, uint64_t now_ms);
+
 // The machine has applied entries, of which this is the first; or with NULL, it has loaded a state.
 void raft_machine_note_past (raft_machine_host_t *self, const log_entry_t *first);
 

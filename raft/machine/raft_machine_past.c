@@ -19,20 +19,20 @@
 #define MS INT64_C (1000000)
 
 enum {
-    READS_MAX = 64,  // Further ones are told at once to ask again.
+    READS_MAX = 64, // Further ones are told at once to ask again.
     READERS_MAX = 2 * READS_MAX,
-    WAIT_MS = 1000,  // Of one read.
-    IDLE_MS = 30000, // A replay that nobody has asked for so long is dropped.
-    PAUSE_MS = 200,  // A reader that had an answer so recently probably has more to ask,
-    TURN_MS = 2000,  // and keeps the replay for this long, or for as long as it took to make.
+    WAIT_MS = 1000,   // Of one read.
+    IDLE_MS = 30000,  // A replay that nobody has asked for so long is dropped.
+    PAUSE_MS = 200,   // A reader that had an answer so recently probably has more to ask,
+    TURN_MS = 2000,   // and keeps the replay for this long, or for as long as it took to make.
     APART_MS = 60000, // So long, each reader gets a replay for itself.
-    LOOK_MS = 100,   // Between checks of its memory.
+    LOOK_MS = 100,    // Between checks of its memory.
     TEXT_BYTES = 320,
 };
 
 typedef struct {
-    uint64_t owner; // 0: the row is free.
-    uint32_t reads; // That are waiting.
+    uint64_t owner;    // 0: the row is free.
+    uint32_t reads;    // That are waiting.
     bool needs_oldest; // A later base has been too short for it.
     int64_t asked_ns, answered_ns;
     uint64_t answer, replay; // The numbers of its last ones, by which the turns go.
@@ -48,10 +48,10 @@ typedef struct {
 } s_read_t;
 
 struct raft_machine_past {
-    raft_replay_t *replay;   // Owned, or NULL.
-    s_reader_t *reader;      // Whose turn that is,
-    raft_past_start_t start; // and where its read must begin.
-    bool is_earlier;         // The replay begins earlier, for other readers.
+    raft_replay_t *replay;        // Owned, or NULL.
+    s_reader_t *reader;           // Whose turn that is,
+    raft_past_start_t start;      // and where its read must begin.
+    bool is_earlier;              // The replay begins earlier, for other readers.
     int64_t begun_ns, current_ns; // When it began, and when it was first current, or 0.
     int64_t apart_until_ns;
     int64_t asked_ns; // When a read came last.
@@ -76,6 +76,13 @@ static bool s_is_no_later (raft_past_start_t one, raft_past_start_t other)
     return one.wall_ms <= other.wall_ms && one.index <= other.index;
 }
 
+void raft_machine_expire_past (raft_machine_host_t *self, uint64_t now_ms)
+{
+    if (self->past && self->talk.past->expire) {
+        atomic_store (&self->past->stale_ms, self->talk.past->expire (self->machine, now_ms));
+    }
+}
+
 void raft_machine_note_past (raft_machine_host_t *self, const log_entry_t *first)
 {
     raft_past_gauge_t *gauge = self->past;
@@ -85,6 +92,9 @@ void raft_machine_note_past (raft_machine_host_t *self, const log_entry_t *first
     atomic_store_explicit (&gauge->has_revisions, self->talk.past->has_revisions (self->machine),
                            memory_order_relaxed);
     atomic_store (&gauge->applied, self->applied);
+    if (!first) { // The file has all that was loaded, so nothing is dropped here.
+        raft_machine_expire_past (self, 0);
+    }
     if (first && atomic_load (&gauge->written_ms) == 0) {
         const uint64_t now_ms = (uint64_t) self->env->wall_ms (self->env);
         atomic_store (&gauge->written_ms, first->wall_ms ? MIN (first->wall_ms, now_ms) : now_ms);
@@ -97,7 +107,12 @@ static uint64_t s_earliest_ms (const raft_machine_host_t *self)
 {
     const raft_past_start_t oldest = {atomic_load (&self->past->wall_ms),
                                       atomic_load (&self->past->index)};
-    return self->talk.past->earliest_ms (self->machine, oldest);
+    const uint64_t kept_ms = self->talk.past->earliest_ms (self->machine, oldest);
+    const uint64_t now_ms = (uint64_t) self->env->wall_ms (self->env);
+    const uint64_t age_ms = self->past->budget->age_ms;
+    return kept_ms != 0 && kept_ms + age_ms < now_ms
+               ? now_ms - age_ms + raft_past_margin_ms (age_ms)
+               : kept_ms;
 }
 
 uint32_t raft_machine_past_status (const raft_machine_host_t *self, dt_buffer_t *map)
@@ -148,13 +163,14 @@ static void s_refuse_failed (raft_machine_host_t *self, const net_requests_t *re
                          self->group_id, (unsigned long long) (replay->needed_bytes >> 20) + 1,
                          (unsigned long long) replay->room_bytes >> 20);
     } else {
-        (void) snprintf (text, sizeof text,
-                         replay->failure == DT_ERR_FOREIGN
-                             ? "this node's old log of group %u does not lead to its present state, "
-                               "so the node does not trust it; a later time may work"
-                             : "the files with this node's past of group %u are damaged or gone; "
-                               "a later time may work",
-                         self->group_id);
+        (void) snprintf (
+            text, sizeof text,
+            replay->failure == DT_ERR_FOREIGN
+                ? "this node's old log of group %u does not lead to its present state, "
+                  "so the node does not trust it; a later time may work"
+                : "the files with this node's past of group %u are damaged or gone; "
+                  "a later time may work",
+            self->group_id);
     }
     s_refuse (self, requests, 0, PROTOCOL_REASON_BEFORE_PAST, text);
 }
@@ -174,7 +190,8 @@ static int s_ask (raft_machine_host_t *self, const raft_replay_t *replay,
         s_refuse_too_old (self, requests, 0);
         return 0;
     }
-    if (code == RAFT_PAST_TOO_SHORT || code == RAFT_PAST_NOT_RECORDED || code == RAFT_PAST_CROWDED) {
+    if (code == RAFT_PAST_TOO_SHORT || code == RAFT_PAST_NOT_RECORDED ||
+        code == RAFT_PAST_CROWDED) {
         return code;
     }
     const dt_buffer_t *why = self->talk.why (replay->machine);
@@ -214,7 +231,8 @@ static s_reader_t *s_reader_of (raft_machine_past_t *past, uint64_t owner)
         if (reader->owner == owner) {
             return reader;
         }
-        oldest = reader->reads == 0 && (!oldest || reader->asked_ns < oldest->asked_ns) ? reader : oldest;
+        oldest = reader->reads == 0 && (!oldest || reader->asked_ns < oldest->asked_ns) ? reader
+                                                                                        : oldest;
     }
     *oldest = (s_reader_t){.owner = owner};
     return oldest;
@@ -256,7 +274,8 @@ bool raft_machine_ask_past (raft_machine_host_t *self, const net_requests_t *req
         self->past_reads = dt_zalloc (1, sizeof *self->past_reads);
     }
     raft_machine_past_t *past = self->past_reads;
-    s_reader_t *reader = s_reader_of (past, net_client_owner (&requests->clients[requests->items[at].client]));
+    s_reader_t *reader =
+        s_reader_of (past, net_client_owner (&requests->clients[requests->items[at].client]));
     past->asked_ns = reader->asked_ns = self->env->now_ns (self->env);
     if (!s_make_place (self, reader)) {
         s_refuse_for_now (self, requests, at);
@@ -306,7 +325,8 @@ static s_read_t *s_next_to_answer (raft_machine_past_t *past)
 static bool s_is_in_use (const raft_machine_past_t *past, const s_reader_t *next, int64_t now_ns)
 {
     for (const s_reader_t *reader = past->readers; reader < past->readers + READERS_MAX; reader++) {
-        if (reader != next && reader->answered_ns != 0 && now_ns < reader->answered_ns + PAUSE_MS * MS) {
+        if (reader != next && reader->answered_ns != 0 &&
+            now_ns < reader->answered_ns + PAUSE_MS * MS) {
             return true;
         }
     }
@@ -318,7 +338,8 @@ static void s_begin_replay (raft_machine_host_t *self, const s_read_t *next, int
     raft_machine_past_t *past = self->past_reads;
     const bool is_apart = now_ns < past->apart_until_ns;
     const raft_past_start_t own = next->reader->needs_oldest ? (raft_past_start_t){} : next->start;
-    raft_past_start_t start = past->replay && !is_apart ? s_earlier (own, past->replay->start) : own;
+    raft_past_start_t start =
+        past->replay && !is_apart ? s_earlier (own, past->replay->start) : own;
     if (is_apart) {
         self->talk.past->forget_queries (self->machine);
     }
@@ -350,7 +371,8 @@ static void s_answer (raft_machine_host_t *self, s_read_t *read, int64_t now_ns)
         s_drop_read (past, read);
     } else if (read->lack == RAFT_PAST_CROWDED) {
         past->apart_until_ns = now_ns + APART_MS * MS;
-    } else if (read->lack == RAFT_PAST_TOO_SHORT && s_is_no_later (past->replay->start, read->start)) {
+    } else if (read->lack == RAFT_PAST_TOO_SHORT &&
+               s_is_no_later (past->replay->start, read->start)) {
         read->reader->needs_oldest = true;
     }
 }
@@ -366,7 +388,8 @@ static bool s_serve (raft_machine_host_t *self, int64_t now_ns)
     for (const s_read_t *read = past->reads; read < past->reads + past->count; read++) {
         is_behind |= read->applied > past->replay->applied;
     }
-    const bool is_idle = lacking && !next && !is_behind && !s_is_in_use (past, lacking->reader, now_ns);
+    const bool is_idle =
+        lacking && !next && !is_behind && !s_is_in_use (past, lacking->reader, now_ns);
     if (lacking && (is_idle || now_ns > past->current_ns + turn_ns)) {
         s_begin_replay (self, lacking, now_ns);
     } else if (next) {
@@ -385,7 +408,8 @@ static void s_on_failure (raft_machine_host_t *self, int64_t now_ns)
     raft_machine_past_t *past = self->past_reads;
     const raft_replay_t *replay = past->replay;
     const bool lacks_memory = replay->failure == DT_ERR_NO_MEMORY;
-    const bool is_outdated = replay->base < atomic_load (&self->past->index); // A later base is tried.
+    const bool is_outdated =
+        replay->base < atomic_load (&self->past->index); // A later base is tried.
     if (!lacks_memory && !is_outdated) {
         past->apart_until_ns = now_ns + APART_MS * MS;
     }

@@ -46,6 +46,7 @@ void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t 
     }
     raft_machine_send_outbox (self); // The snapshot names these blocks.
     dt_assert (self->machine->ops->applied (self->machine) == snapshot->meta.index);
+    raft_machine_expire_past (self, (uint64_t) self->env->wall_ms (self->env));
     (void) dt_machine_failure ();
     self->reading = self->machine->ops->snapshot_begin (self->machine);
     self->has_snapshot_failed = s_has_failed (self, "save");

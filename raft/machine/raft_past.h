@@ -34,6 +34,9 @@ typedef struct {
     bool (*has_past) (const dt_machine_t *live);
     // Whether clients rely on its history until they discard it themselves.
     bool (*has_revisions) (const dt_machine_t *live);
+    // Drop the earlier values that its snapshots would have, as far as they are too old at this time. Returns
+    // when all the rest will be; 0 if none is left. It may be NULL.
+    uint64_t (*expire) (dt_machine_t *live, uint64_t now_ms);
     // The machine has just refused a query with this code. Could a replay answer it, and from where?
     bool (*wants_replay) (dt_machine_t *live, const raft_past_query_t *query, int code,
                           raft_past_start_t *start);

@@ -28,7 +28,9 @@ typedef struct {
     // The machine's actor sets these.
     _Atomic uint64_t applied; // The last entry.
     _Atomic uint64_t
-        written_ms;            // The time of the first one since the actor `past` has cleared this.
+        written_ms; // The time of the first one since the actor `past` has cleared this.
+    _Atomic uint64_t
+        stale_ms; // When all the earlier values in the last snapshot are too old; or 0.
     atomic_bool has_revisions; // Its saved history must stay, however old it is.
 } raft_past_gauge_t;
 
@@ -45,6 +47,13 @@ static inline uint64_t raft_past_period_ms (const raft_past_budget_t *budget, ui
 {
     const uint64_t least_ms = 1000 + state_bytes / 1024;
     return budget->age_ms / 4 > least_ms ? budget->age_ms / 4 : least_ms;
+}
+
+// The start of the past moves, so the earliest time that a client is told is later by this, and works for a while.
+static inline uint64_t raft_past_margin_ms (uint64_t age_ms)
+{
+    enum { MARGIN_MS_MAX = 5 * 60000 };
+    return age_ms / 8 < MARGIN_MS_MAX ? age_ms / 8 : MARGIN_MS_MAX;
 }
 
 // When a base was current, if the log lacks its own entry. That entry was written by `latest_ms`, and the

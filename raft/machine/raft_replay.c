@@ -11,7 +11,7 @@ enum {
     FEED_BYTES = 16 * 1024,
     READ_BYTES = 1024 * 1024,
     UNWRITTEN_NS = 5 * 1000 * 1000, // An entry can be applied before this node's disk has it.
-    LARGE_BYTES = 8 * 1024 * 1024, // So much memory is worth giving back to the system.
+    LARGE_BYTES = 8 * 1024 * 1024,  // So much memory is worth giving back to the system.
     LOADED_TIMES = 2, // A state takes at least so many times the size of its snapshot.
 };
 

@@ -21,8 +21,8 @@ typedef struct {
     raft_machine_host_t *host; // Borrowed.
     dt_machine_t *machine;     // Owned.
     raft_replay_state_t state;
-    int failure;     // NO_MEMORY; FOREIGN for another digest; or else its files are damaged or gone.
-    uint64_t serial; // It tells its answers from those for earlier replays.
+    int failure; // NO_MEMORY; FOREIGN for another digest; or else its files are damaged or gone.
+    uint64_t serial;         // It tells its answers from those for earlier replays.
     raft_past_start_t start; // As it was asked for.
     bool is_oldest;          // No replay can begin earlier.
     uint64_t base;           // The index of its base.
@@ -35,7 +35,7 @@ typedef struct {
     uint64_t next;           // The next entry to look at. The base's own is read for its time.
     uint64_t target, target_digest;
     int64_t due_ns; // When it can take its next step; FIBER_FOREVER while it waits for an answer.
-    uint64_t charged_bytes; // See raft_held_budget.h.
+    uint64_t charged_bytes;            // See raft_held_budget.h.
     uint64_t needed_bytes, room_bytes; // When it last looked at its memory.
 } raft_replay_t;
 

@@ -51,6 +51,7 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (snapshot_keep_t);
     case SNAPSHOT_ERASE:
     case SNAPSHOT_EXPIRE:
+    case SNAPSHOT_STALE:
     case SNAPSHOT_ERASED:
         return sizeof (snapshot_erase_t);
     case SNAPSHOT_TRIM:

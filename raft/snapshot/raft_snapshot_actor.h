@@ -44,6 +44,7 @@ enum {
     SNAPSHOT_RECEIVED,     // snapshot_received_t
     SNAPSHOT_DISK_FAILED,  // actor_message_t, once: nothing can be saved or received any more
     SNAPSHOT_REJECTED,     // actor_message_t: the machine's reader has rejected a snapshot
+    SNAPSHOT_STALE,        // snapshot_erase_t: this snapshot has values that are too old; replace it
     SNAPSHOT_UNUSABLE,     // snapshot_reuse_t, sent back: the file has failed its check
 };
 

@@ -40,12 +40,13 @@ static uint64_t s_lifetime_ms (const raft_snapshots_t *self)
     return MAX (gauge->budget->age_ms, atomic_load (&gauge->period_ms));
 }
 
-// When the next base becomes too old; 0 if all are.
+// When the next base becomes too old. If all are, when the earlier values in the last one are; or 0.
 static uint64_t s_expiry_ms (const raft_snapshots_t *self)
 {
     const raft_past_t *past = &self->past;
     const uint32_t next = past->bases[0].log.index <= past->expired;
-    return next < past->count ? past->bases[next].created_ms + s_lifetime_ms (self) : 0;
+    return next < past->count ? past->bases[next].created_ms + s_lifetime_ms (self)
+                              : atomic_load (&self->options.past->stale_ms);
 }
 
 // Fill `bases` with the usable ones, oldest first. Those that would be kept anyway cost nothing.
@@ -177,18 +178,25 @@ static void s_renew (raft_snapshots_t *self)
     }
 }
 
-// A backup that has yet to fetch an older snapshot comes first.
+// A backup that has yet to fetch an older snapshot comes first. The last base is replaced only when the others
+// have gone, because the new file has a new time.
 static void s_expire (raft_snapshots_t *self)
 {
     raft_past_t *past = &self->past;
-    const raft_base_t *oldest = past->bases;
-    const bool is_kept =
-        fiber_now_ns () < self->kept.until_ns && self->kept.index < oldest->log.index;
-    if (past->count > 0 && oldest->log.index > past->expired && !is_kept &&
-        s_expiry_ms (self) <= (uint64_t) self->env->wall_ms (self->env)) {
+    const uint64_t oldest = past->bases[0].log.index, expiry_ms = s_expiry_ms (self);
+    const uint64_t kept = fiber_now_ns () < self->kept.until_ns ? self->kept.index : UINT64_MAX;
+    if (oldest == 0 || expiry_ms == 0 || expiry_ms > (uint64_t) self->env->wall_ms (self->env)) {
+        return;
+    }
+    if (oldest > past->expired && kept >= oldest) {
         snapshot_erase_t *expire = raft_snapshots_message_new (SNAPSHOT_EXPIRE);
-        expire->index = past->expired = oldest->log.index;
+        expire->index = past->expired = oldest;
         raft_snapshot_disk_take (self->disk, &expire->message);
+    } else if (oldest <= past->expired && past->count == 1 && kept > oldest) {
+        snapshot_erase_t *stale = raft_snapshots_message_new (SNAPSHOT_STALE);
+        stale->index = oldest;
+        atomic_store (&self->options.past->stale_ms, 0);
+        actor_answer (self->actor, self->group, &stale->message);
     }
 }
 

@@ -14,6 +14,7 @@ from datetime import datetime
 from pathlib import Path
 
 import lib
+from dongting_client import Client
 from helpers import journal
 from helpers.access import Guarded, connect
 from helpers.backups import moment_now
@@ -22,6 +23,7 @@ from helpers.monitoring import ANY_PORT
 from lib import check, check_equal, until
 from operation_names import Op
 
+COMPACTED = 39
 SECRET = "correct-horse-battery"
 
 
@@ -41,6 +43,64 @@ def write_much(node, path, mib, *flags):
 
 
 # --- age -------------------------------------------------------------------------------------------
+
+
+def test_no_read_shows_a_value_that_was_replaced_too_long_ago(workspace):
+    """The history in memory still has it, which watches and kept versions may use."""
+    node = workspace.node(past_age="2s", groups="1,2", console=ANY_PORT)
+    node.ctl("mount", "-p", "app.far", "2")
+    node.ctl("versions", "kept", "--count", "5")
+    node.ctl("put", "app.same", "1")
+    paths = ("app.far.password", "app.password", "kept.password")
+    indexes = [
+        str(node.ctl("put", "-p", path, SECRET, "-o", "json").record()["index"]) for path in paths
+    ]
+    then = moment_now()
+    for path in paths:
+        node.ctl("rm", path)
+    time.sleep(2.1)
+    for path, index in zip(paths[:2], indexes):
+        above = path.rpartition(".")[0]
+        for moment in then, index:
+            for command in (
+                ("get", path, "--at"),
+                ("ls", "-v", above, "--at"),
+                ("ls", "-Rv", "app", "--at"),
+                ("export", "app", "--format", "json", "--at"),
+                ("diff", "app"),
+                ("log", "app", "--since"),
+                ("revert", "app"),
+            ):
+                ran = node.ctl(*command, moment, code=None)
+                check(ran.code != 0 and SECRET not in ran.text, ran)
+            url = f"/v1/keys/{path.replace('.', '/')}?at={urllib.parse.quote(moment)}"
+            check_equal(Http(node).ask("GET", url).status, 410, url)
+    check(SECRET not in node.ctl("log", "app", code=None).text, "the log of the whole past")
+    check_equal(node.ctl("get", "--at", indexes[1], "app.same").text, "1", "an unchanged key")
+    watched = node.ctl("watch", paths[1], "--from", indexes[1], "-n", "1").text
+    check(paths[1] in watched, watched)
+    for moment in indexes[2], then:
+        check(SECRET in node.ctl("diff", "kept", moment).text, "kept versions")
+    node.ctl("revert", "kept", then)
+    check_equal(node.ctl("get", paths[2]).text, SECRET)
+
+
+def test_revisions_at_a_tracked_path_outlast_past_age_and_a_restart(workspace):
+    node = workspace.node(past_age="1s")
+    node.ctl("group", "set", "1", "history-bytes-max=32MiB")
+    node.ctl("mkdir", "etcd")
+    first_segment = min(Path(node.data_dir).glob("groups/1/log/*.log"))
+    with contextlib.closing(Client(node.endpoint)) as client:
+        client.call(Op.TRACK, ["etcd"])
+        client.put("other", "old")
+        index = client.call(Op.PUT, ["etcd.k", "old"]).index
+        client.batch_put([["etcd.k", "new"], ["other", "new"]])
+    until(lambda: not first_segment.exists(), "the log is too old")
+    time.sleep(1.1)
+    node.restart()
+    with contextlib.closing(Client(node.endpoint)) as client:
+        check_equal(client.call(Op.GET_AT, ["etcd.k", index]).body[1], b"old")
+        check_equal(client.wait(client.send(Op.GET_AT, ["other", index])).code, COMPACTED)
 
 
 def test_a_removed_value_leaves_the_journal_and_the_saved_history(workspace):

@@ -368,16 +368,21 @@ START_TEST (any_moment_is_answered_exactly_under_crashes_moves_and_clock_jumps)
 }
 END_TEST
 
+static void s_add_team (const char *grants)
+{
+    s_world.who = DTKV_ACCESS_LOCAL;
+    dt_buffer_t rule = s_body (3, "@access.who.team");
+    msgpack_write_text (&rule, grants);
+    msgpack_write_uint (&rule, PROTOCOL_FLAG_PARENTS);
+    ck_assert_uint_eq (s_ask (1, PROTOCOL_PUT, rule), 0);
+    few_nodes_pass (&s_world, 2000);
+}
+
 // The nodes retain no log, so only the team's own history can answer.
 START_TEST (a_team_has_every_moment_although_its_group_has_none)
 {
     s_setup ((uint64_t) _i + 1, (few_node_t){.teams = {.age_ms = 24 * HOUR_MS}});
-    s_world.who = DTKV_ACCESS_LOCAL;
-    dt_buffer_t rule = s_body (3, "@access.who.shop");
-    msgpack_write_text (&rule, "all shop\ncreate shop");
-    msgpack_write_uint (&rule, PROTOCOL_FLAG_PARENTS);
-    ck_assert_uint_eq (s_ask (1, PROTOCOL_PUT, rule), 0);
-    few_nodes_pass (&s_world, 2000);
+    s_add_team ("all shop\ncreate shop");
     s_write (0, false);
     s_states[0] = s_states[--s_count];
     s_ask_under_faults (_i % 4);
@@ -448,7 +453,7 @@ START_TEST (the_past_of_a_quiet_group_goes_when_it_is_too_old)
     const int files = few_nodes_count_files (&s_world, s_leader (1), "groups/1/log");
     s_world.lan.epoch_ms += 60000;
     few_nodes_pass (&s_world, 2000);
-    s_expect_shortened ();
+    ck_assert_msg (s_judge_time (s_expect_refusal ()), "%s", s_world.text);
     ck_assert_int_lt (few_nodes_count_files (&s_world, s_leader (1), "groups/1/log"), files / 2);
     ck_assert_int_le (few_nodes_count_files (&s_world, s_leader (1), "groups/1/snapshots"), 3);
 }
@@ -677,22 +682,29 @@ static void s_pass_minutes (int minutes)
     }
 }
 
-enum { TRICKLE = 1, RESTARTS = 2, BUSY = 4 };
+enum { TRICKLE = 1, RESTARTS = 2, BUSY = 4, TEAM = 8 };
 
-// Too little is written for a snapshot, or so much that segments are recycled.
+// Too little is written for a snapshot, or so much that segments are recycled. Snapshots have a team's past too.
 START_TEST (a_replaced_value_leaves_all_files_after_its_time)
 {
-    s_setup ((uint64_t) _i + 1, (few_node_t){.past_age_ms = HOUR_MS});
+    s_setup ((uint64_t) _i + 1, (few_node_t){.past_age_ms = HOUR_MS, .teams.age_ms = HOUR_MS});
+    if (_i & TEAM) {
+        s_add_team ("all vault\ncreate vault");
+    }
+    ck_assert_uint_eq (s_ask (1, PROTOCOL_MKDIR, s_body (1, "vault")), 0);
     s_write (0, false);
     s_make_noise (1, _i & BUSY ? 100 : 0);
-    s_put_text ("secret", s_secret);
+    s_put_text ("vault.secret", s_secret);
     s_make_noise (1, _i & BUSY ? 100 : 0);
-    s_put_text ("secret", "new");
+    s_put_text ("vault.secret", "new");
     s_write (0, false);
-    for (int minutes = 0; minutes < 100; minutes += 10) {
+    for (int minutes = 0; minutes < (_i & TEAM ? 160 : 100); minutes += 10) {
         if (minutes == 50) {
             ck_assert_int_gt (s_files_with_secret (s_leader (1)), 0);
             ck_assert_msg (s_judge_time (s_states[1].from_ms), "%s", s_world.text);
+        }
+        if (minutes == 70) {
+            ck_assert_uint_gt (s_expect_refusal (), s_now_ms () - HOUR_MS);
         }
         if (_i & TRICKLE) {
             s_write (1, false);
@@ -757,7 +769,7 @@ int main (void)
     tcase_add_test (tcase, a_plain_index_starts_no_replay);
     tcase_add_loop_test (tcase, the_past_gives_way_before_a_write_is_refused, 0, 2);
     tcase_add_test (tcase, a_small_past_outlasts_a_disk_that_another_group_fills);
-    tcase_add_loop_test (tcase, a_replaced_value_leaves_all_files_after_its_time, 0, 8);
+    tcase_add_loop_test (tcase, a_replaced_value_leaves_all_files_after_its_time, 0, 16);
     tcase_add_test (tcase, damage_to_the_past_stops_no_group);
     tcase_add_test (tcase, an_erased_path_is_refused_by_the_replay_and_others_are_not);
     tcase_add_loop_test (tcase, the_first_write_after_an_erasure_can_be_undone, 0, 2);

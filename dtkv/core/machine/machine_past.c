@@ -15,6 +15,11 @@ static bool s_has_revisions (const dt_machine_t *live)
     return dtkv_store_tree (s_store (live))->tracks != nullptr;
 }
 
+static uint64_t s_expire (dt_machine_t *live, uint64_t now_ms)
+{
+    return dtkv_store_expire_past (s_store (live), now_ms);
+}
+
 static bool s_wants_replay (dt_machine_t *live, const raft_past_query_t *query, int code,
                             raft_past_start_t *start)
 {
@@ -46,7 +51,8 @@ static void s_tell_start (dt_machine_t *replay, uint64_t wall_ms)
 static int s_ask (dt_machine_t *live, dt_machine_t *replay, const raft_past_query_t *query,
                   dt_buffer_t *reply)
 {
-    return dtkv_store_read_replay (s_store (replay), s_store (live), dtkv_machine_who (live), query, reply);
+    return dtkv_store_read_replay (s_store (replay), s_store (live), dtkv_machine_who (live), query,
+                                   reply);
 }
 
 // The history grows into half of what the second copy leaves, so that other groups can have replays too.
@@ -56,8 +62,9 @@ static uint64_t s_fit (const dt_machine_t *live, dt_machine_t *replay, uint64_t 
     const dtkv_history_t *history = dtkv_store_history (store);
     dtkv_focus_t *focus = &dtkv_machine_past (replay)->focus;
     dtkv_focus_trim (focus, history->floor);
-    const uint64_t fixed = dtkv_most (dtkv_store_memory (s_store (live)), dtkv_store_memory (store)) +
-                           focus->writes.bytes + focus->texts.bytes;
+    const uint64_t fixed =
+        dtkv_most (dtkv_store_memory (s_store (live)), dtkv_store_memory (store)) +
+        focus->writes.bytes + focus->texts.bytes;
     const uint64_t spare = room_bytes > fixed ? room_bytes - fixed : 0;
     const uint64_t bound = dtkv_most (spare / 2, dtkv_least (dtkv_history_bytes (history), spare));
     dtkv_store_keep_history (store,
@@ -77,6 +84,7 @@ static uint64_t s_earliest_ms (const dt_machine_t *live, raft_past_start_t oldes
 const raft_past_ops_t machine_past_ops = {
     .has_past = dtkv_machine_is,
     .has_revisions = s_has_revisions,
+    .expire = s_expire,
     .wants_replay = s_wants_replay,
     .new_replay = s_new_replay,
     .note_query = s_note_query,

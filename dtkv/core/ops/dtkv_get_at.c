@@ -59,7 +59,7 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
     if (event && dtkv_erasures_hide (&view->tree->erasures, event)) {
         return dtkv_answer_nil (reply, dtkv_erasures_refuse (view->why));
     }
-    const dtkv_since_t since = dtkv_view_since (view, request);
+    const dtkv_since_t since = dtkv_view_past_since (view, request);
     if (event && dtkv_since_hides (dtkv_since_index (&since, event->index - 1), event)) {
         return dtkv_answer_nil (reply, dtkv_since_refuse (&since, view->why));
     }
@@ -196,7 +196,7 @@ static int s_judge_part (const dtkv_view_t *view, const dtkv_request_t *request,
                          const dtkv_diff_part_t *part)
 {
     const msgpack_slice_t path = {request->path.data, request->path.bytes};
-    const dtkv_since_t since = dtkv_view_since (view, request);
+    const dtkv_since_t since = dtkv_view_past_since (view, request);
     if (part->from < part->to && dtkv_since_last (&since, path, part->from)) {
         return dtkv_since_refuse (&since, view->why);
     }

@@ -72,6 +72,7 @@ typedef struct {
     dt_buffer_t *why;            // as in dtkv_context_t
     const dtkv_access_t *own_access; // The rules in this tree, whose numbers the sessions have.
     uint64_t rules_index;            // No later entry has changed those.
+    uint64_t past_age_ms; // Values that were replaced longer ago are not read from the history. 0: no limit.
 } dtkv_view_t;
 
 // What the reader may not see of the past at a request's path.
@@ -86,7 +87,21 @@ static inline dtkv_since_t dtkv_view_since (const dtkv_view_t *view, const dtkv_
         view->dates,
         view->setbacks,
         view->tree->pacer,
+        0,
     };
+}
+
+// The same, and what is too old for anybody. Kept versions and the pages of a listing have no such limit.
+static inline dtkv_since_t dtkv_view_past_since (const dtkv_view_t *view,
+                                                 const dtkv_request_t *request)
+{
+    dtkv_since_t since = dtkv_view_since (view, request);
+    if (view->past_age_ms != 0 && view->wall_ms > since.since_ms + view->past_age_ms) {
+        since.since_ms = view->wall_ms - view->past_age_ms;
+        since.rules_index = UINT64_MAX;
+        since.age_ms = view->past_age_ms;
+    }
+    return since;
 }
 
 // The time until a temporary node's own deadline. Without a wall clock, a timer for a time of day has

@@ -224,7 +224,7 @@ static int s_judge_past (const dtkv_view_t *view, const dtkv_request_t *request,
                          const dtkv_past_t *past)
 {
     const dt_buffer_t *erasures = &view->tree->erasures;
-    const dtkv_since_t since = dtkv_view_since (view, request);
+    const dtkv_since_t since = dtkv_view_past_since (view, request);
     const uint64_t hidden = dtkv_since_index (&since, past->index);
     if (past->itself && dtkv_since_hides (hidden, past->itself)) {
         return dtkv_since_refuse (&since, view->why);

@@ -63,7 +63,8 @@ static msgpack_slice_t s_deepest_fork (const dtkv_focus_t *self)
     for (uint32_t i = 0; i < self->count; i++) {
         for (uint32_t j = 0; j < i; j++) {
             msgpack_slice_t above = dtkv_slice_of (&self->paths[i]);
-            while (above.bytes > deepest.bytes && !s_is_below (dtkv_slice_of (&self->paths[j]), above)) {
+            while (above.bytes > deepest.bytes &&
+                   !s_is_below (dtkv_slice_of (&self->paths[j]), above)) {
                 above = s_parent (above);
             }
             deepest = above.bytes > deepest.bytes ? above : deepest;

@@ -13,7 +13,8 @@ enum { DTKV_FOCUS_PATHS_MAX = 16 };
 
 // All zero is empty.
 typedef struct dtkv_focus {
-    dt_buffer_t paths[DTKV_FOCUS_PATHS_MAX + 1]; // The tops of the subtrees, and a place for adding one.
+    dt_buffer_t
+        paths[DTKV_FOCUS_PATHS_MAX + 1]; // The tops of the subtrees, and a place for adding one.
     uint32_t count;
     dt_buffer_t writes; // Fixed-size rows in the order of their indexes,
     dt_buffer_t texts;  // and their names and messages.

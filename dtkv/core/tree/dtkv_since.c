@@ -2,6 +2,7 @@
 
 #include "base/dt_calendar.h"
 #include "raft/machine/raft_pacer.h"
+#include "raft/machine/raft_past_gauge.h"
 #include "raft/session/dtkv_cost.h"
 #include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_code.h"
@@ -91,9 +92,11 @@ uint64_t dtkv_since_last (const dtkv_since_t *self, msgpack_slice_t path, uint64
 int dtkv_since_refuse (const dtkv_since_t *self, dt_buffer_t *why)
 {
     char time[DT_CALENDAR_BYTES];
-    dt_calendar_write (self->since_ms, time);
+    dt_calendar_write (self->since_ms + raft_past_margin_ms (self->age_ms), time);
     return dtkv_refuse (why, PROTOCOL_REASON_BEFORE_PAST,
-                        "values there were replaced before you got your permission, which was not "
-                        "granted --with-past; the earliest time is %.*s",
+                        "values there were replaced %s; the earliest time is %.*s",
+                        self->age_ms
+                            ? "longer ago than the node's past-age"
+                            : "before you got your permission, which was not granted --with-past",
                         DT_CALENDAR_BYTES, time);
 }

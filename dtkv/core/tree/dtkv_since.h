@@ -1,4 +1,4 @@
-// dtkv_since - hides from a reader the values that were replaced before it got its permission.
+// dtkv_since - hides from a reader the values that were replaced before it got its permission, or too long ago.
 //
 // Like dtkv_erasures.h, it is asked by each read of the past. The time of a permission is that of the rules'
 // group, so an entry that is known to have followed the rules in this group's log needs no clock.
@@ -11,7 +11,7 @@
 #include "dtkv/core/tree/dtkv_setbacks.h"
 #include "raft/session/dtkv_access_since.h"
 
-// The pointers are borrowed. The last three may be NULL.
+// The pointers are borrowed. `dates`, `setbacks` and `pacer` may be NULL.
 typedef struct {
     uint64_t since_ms;    // When the permission began; 0 if it has no limit.
     uint64_t rules_index; // All later entries were applied under the reader's rules.
@@ -19,6 +19,7 @@ typedef struct {
     const dtkv_history_dates_t *dates;
     const dtkv_setbacks_t *setbacks;
     struct raft_pacer *pacer;
+    uint64_t age_ms; // Unless it is 0, `since_ms` is so long ago, and is no permission's.
 } dtkv_since_t;
 
 // The `rules_index` of a group whose own rules have last changed at an index. Reads may be judged by newer ones.

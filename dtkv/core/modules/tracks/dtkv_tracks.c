@@ -205,13 +205,14 @@ int dtkv_tracks_admit_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path,
 
 uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *path, uint64_t index)
 {
+    uint64_t until = 0;
     for (uint32_t i = 0; self && i < self->count; i++) {
         if (s_covers (&self->items[i], path)) {
-            index =
+            until = index =
                 protocol_changed_same_until (&self->items[i].changed, index, self->applied_index);
         }
     }
-    return index;
+    return until;
 }
 
 // --- replicated state ----------------------------------------------------------------------------

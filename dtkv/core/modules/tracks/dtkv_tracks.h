@@ -54,7 +54,8 @@ uint32_t dtkv_tracks_count (const dtkv_tracks_t *self, msgpack_slice_t path);
 // at, above or below it is tracked, because a gateway's leases cannot follow its keys.
 int dtkv_tracks_admit_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *why);
 
-// The latest index at which everything at and below `path` is known to be as it was at `index`.
+// The latest index at which everything at and below `path` is known to be as it was at `index`; or 0 if
+// the path is not at or below a tracked one.
 uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *path,
                                  uint64_t index);
 
