@@ -3,6 +3,8 @@
 // The lost replicas may have gone on for any time, and nobody knows which indexes they gave out. The
 // index therefore leaps. Tokens, versions and the ids of sessions and topics are all indexes.
 
+#include "dtkv/core/dtkv_revival.h"
+
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/dtkv_void.h"
 #include "transport/protocol/protocol_index.h"
@@ -26,12 +28,25 @@ void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
     tree->access_changes++; // Other nodes may hold lost rules, which these have to replace.
 }
 
+// All backups of a cluster since its last leap give the same time, so their restores rise with the time of
+// day, in whatever order they come. The offset's place in its round keeps the groups apart.
+uint64_t dtkv_leapt_ms (dtkv_saved_index_t saved)
+{
+    if (saved.index < PROTOCOL_INDEX_LEAPT || saved.backup_ms <= PROTOCOL_INDEX_EPOCH_MS) {
+        return PROTOCOL_INDEX_EPOCH_MS;
+    }
+    const uint64_t leapt = dtkv_left (saved.offset, saved.revivals * PROTOCOL_INDEX_LEAP);
+    const uint64_t since_us =
+        leapt >= PROTOCOL_INDEX_LEAPT ? leapt - leapt % PROTOCOL_INDEX_ROUND : saved.index;
+    return dtkv_least (saved.backup_ms, PROTOCOL_INDEX_EPOCH_MS + since_us / 1000);
+}
+
 uint64_t dtkv_store_note_restore (dtkv_store_t *self, uint64_t backup_ms)
 {
-    // An index that has never leapt must also pass that of any revival which the backup has missed.
-    const bool has_leapt = self->applied_index >= PROTOCOL_INDEX_LEAPT;
-    self->restored_ms =
-        has_leapt && backup_ms > PROTOCOL_INDEX_EPOCH_MS ? backup_ms : PROTOCOL_INDEX_EPOCH_MS;
+    // The restore has raised the index already.
+    self->restored_ms = dtkv_leapt_ms (
+        (dtkv_saved_index_t){dtkv_left (self->applied_index, PROTOCOL_INDEX_LEAP),
+                             self->tree.index_offset, self->tree.revivals, backup_ms});
     return self->restored_ms;
 }
 

@@ -58,6 +58,7 @@ typedef struct {
     // A restore takes only `groups` from a directory, not all groups that are in it.
     bool restores_named_only;
     const char *restore_key_file; // Borrowed. It opens an encrypted backup, and may be NULL.
+    const char *restore_base;     // Borrowed. The backup that a moment was made from; or NULL.
     uint64_t restore_until_ms;    // The moment that a restore from backup-dir is for; 0: the latest.
     bool names_members; // The setting `members` lists nodes.
     bool names_groups;  // The setting `groups` was given, and is not just its default.

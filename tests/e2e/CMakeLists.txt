@@ -37,7 +37,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               wall_clock schedules zmq_api zmq_api_cluster zmq_repeats
               turns topics queues versions erasure own_past
               wire topics_faults topics_large backup_publishing
-              restore_topics retained_past backup_time backup_outages
+              restore_topics retained_past backup_time backup_outages going_back
               backup_protocol backup_topics audit_acts revocation secrets undo undo_period)
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py

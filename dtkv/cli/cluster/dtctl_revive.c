@@ -9,6 +9,7 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/cluster/admin_dispute.h"
 #include "dtkv/service/cluster/admin_mounts.h"
+#include "dtkv/service/restore/restore_revival.h"
 
 static int s_complain (service_caller_t *caller, const admin_revival_t *item)
 {
@@ -105,11 +106,13 @@ static void s_describe (const admin_revivals_t *work, const admin_revival_t *ite
                           revived->commit_index);
     }
     if (work->undoes_rules && item->request.group == work->view.catalog.rules.group) {
-        dt_buffer_printf (text, "  lost: the cluster has had later access rules than this replica, "
-                                "so revoked permissions may return; check dtctl access show\n");
+        dt_buffer_printf (text,
+                          "  lost: the cluster has had later access rules than this replica, "
+                          "so revoked permissions may return, and so may client keys and tokens "
+                          "unless another group has those rules; check dtctl access show\n");
     } else if (item->request.group == work->view.catalog.rules_group) {
         dt_buffer_printf (text, "  it holds the access rules: a lost change is undone on every "
-                                "node, so check dtctl access show\n");
+                                "node, and may be a revocation, so check dtctl access show\n");
     }
     s_describe_halves (work, item, text);
     s_describe_nodes (text, "other members", &revived->invited);
@@ -254,7 +257,11 @@ static void s_run (dtctl_t *ctl, admin_revivals_t *work)
         if (!s_is_confirmed (ctl, work)) {
             return;
         }
+        json_t *rules = restore_revival_find_rules (work);
         admin_revivals_carry_out (work);
+        const int rc = restore_revival_mend (work, rules);
+        work->rc = work->rc ? work->rc : rc;
+        json_decref (rules);
     }
     for (size_t i = 0; i < work->count; i++) {
         s_show (ctl, work, &work->items[i]);

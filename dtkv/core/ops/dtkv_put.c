@@ -181,7 +181,7 @@ static uint64_t s_last_number (const dtkv_context_t *self, const dtkv_directory_
         last = created;
     }
     const uint64_t position = self->change.index - self->tree->index_offset;
-    const uint64_t leapt = self->change.index - position % PROTOCOL_INDEX_LEAP;
+    const uint64_t leapt = self->change.index - (self->part ? position % PROTOCOL_INDEX_LEAP : 0);
     last = protocol_index_may_be_lost (last + 1, leapt) ? leapt : last;
     return dtkv_most (last, s_highest_sibling (parent, base));
 }

@@ -285,7 +285,9 @@ int dtd_backup_restore (const node_config_t *config, const char *backup, bool sa
                      "restoring the moment %s, from %s and its log. Other nodes need the same: "
                      "--until %s",
                      time, until.base, time);
-        rc = node_restore (config, backup_until_path (&until), salvage, env);
+        node_config_t of_moment = *config;
+        of_moment.restore_base = until.base;
+        rc = node_restore (&of_moment, backup_until_path (&until), salvage, env);
     }
     backup_until_close (&until);
     return rc;

@@ -26,6 +26,7 @@
 #include "raft/engine/node_machine.h"
 #include "dtkv/server/restore/node_backup.h"
 #include "dtkv/server/restore/node_backup_messages.h"
+#include "dtkv/server/restore/node_restore_forward.h"
 #include "dtkv/server/restore/node_restore_share.h"
 #include "dtkv/server/restore/node_survivors.h"
 #include "raft/core/raft_core.h"
@@ -57,6 +58,7 @@ typedef struct {
     node_backup_groups_t mounted; // Those that mount points of the restored groups lead to.
     rules_edition_t *rules; // The newest that the directory has; NULL: the groups need none.
     node_restore_share_t share; // Which of `groups` this node gets, and with which members.
+    node_restore_forward_t forward;
     dt_buffer_t times;     // A time_record_t for each restored group that has a saved time.
     backup_trees_t outlines; // Of the restored groups, unless there is a reader.
     size_t unfinished;       // Their topics whose own restore was not finished.
@@ -143,23 +145,16 @@ static void s_drop_holds (restore_t *self)
     dtkv_holds_clear (holds);
 }
 
-// A subtree that moved after the backup may have raised this group's indexes to those of any other
-// group. These are whole steps ahead if that group has been through more restores, so the difference
-// is made up. Only a manifest says where the other groups are.
-static uint64_t s_step (const restore_t *self)
+// Nodes that know of different revocations have different states, so they must refuse each other.
+static void s_revoke (restore_t *self)
 {
-    if (!self->reader) {
-        return NODE_RESTORE_STEP;
+    const uint64_t words[] = {
+        node_restore_forward_revoke (&self->forward, dtkv_machine_store (self->backup.machine),
+                                     self->backup.index),
+        backup_later_lead (&self->forward.later, self->backup.group_id)};
+    if (words[0] != 0 || words[1] != 0) {
+        self->origin = dt_hash64 (words, sizeof words, self->origin) | 1;
     }
-    const backup_manifest_t *manifest = backup_reader_manifest (self->reader);
-    uint64_t own = 0, most = 0;
-    for (size_t i = 0; i < manifest->groups_count; i++) {
-        const backup_group_t *group = &manifest->groups[i];
-        const uint64_t steps = (group->index + group->index_offset) / NODE_RESTORE_STEP;
-        own = group->id == self->backup.group_id ? steps : own;
-        most = steps > most ? steps : most;
-    }
-    return (most - own + 1) * NODE_RESTORE_STEP;
 }
 
 // Nodes that would leap by different amounts must refuse each other. So must
@@ -179,7 +174,9 @@ static void s_note_restore (restore_t *self)
 static int s_raise_index (restore_t *self)
 {
     node_backup_t *backup = &self->backup;
-    const uint64_t step = s_step (self);
+    const uint64_t step = node_restore_forward_step (
+        &self->forward, self->reader ? backup_reader_manifest (self->reader) : NULL,
+        backup->group_id);
     if (backup->index > UINT64_MAX / 2 || step > UINT64_MAX / 4) {
         return DT_ERR_TOO_BIG;
     }
@@ -197,6 +194,9 @@ static int s_raise_index (restore_t *self)
     }
     s_forget_other_groups (backup, backup->index - 1);
     s_drop_holds (self);
+    if (dtkv_machine_is (backup->machine)) {
+        s_revoke (self);
+    }
     dt_entry_t entry = {
         .type = DT_ENTRY_NOOP,
         .index = backup->index,
@@ -691,6 +691,7 @@ static int s_restore (restore_t *self, const char *backup)
 static int s_report (restore_t *self)
 {
     node_restore_share_warn (&self->share, self->identity.group_id != 0);
+    node_restore_forward_report (&self->forward);
     const size_t missing = self->missing;
     backup_defects_t defects = {.unfinished = self->unfinished};
     if (self->reader) {
@@ -749,10 +750,14 @@ static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *
     if (self.identity.cluster_id == 0) {
         self.identity.cluster_id = env->entropy (env) >> 1 | 1;
     }
+    node_restore_forward_init (&self.forward, reader,
+                               config->restore_base ? config->restore_base : backup,
+                               config->restore_key_file, env);
     int rc = s_restore (&self, backup);
     if (rc == 0) {
         rc = s_report (&self);
     }
+    node_restore_forward_deinit (&self.forward);
     node_survivors_deinit (&self.survivors);
     backup_trees_deinit (&self.outlines);
     node_restore_share_deinit (&self.share);

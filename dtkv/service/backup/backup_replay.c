@@ -103,12 +103,12 @@ static int s_begin (s_run_t *self, const backup_replay_t *replay, const backup_l
                       .base = group->removed_by ? NULL : backup_manifest_group (log->base, id),
                       .header.identity = {.cluster_id = log->base->cluster_id, .group_id = id},
                       .blocks_fd = -1};
-    const dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT,
-                                          .node_sessions_max =
-                                              log->pieces[log->count - 1].head.sessions_max,
-                                          .hash_seed = replay->env->entropy (replay->env),
-                                          .group_id = id,
-                                          .outbox = &self->outbox};
+    const dtkv_store_options_t options = {
+        .limits = DTKV_LIMITS_DEFAULT,
+        .node_sessions_max = log->count ? log->pieces[log->count - 1].head.sessions_max : 0,
+        .hash_seed = replay->env->entropy (replay->env),
+        .group_id = id,
+        .outbox = &self->outbox};
     if (self->base) {
         return self->base->is_tree ? s_load_base (self, &options) : DT_ERR_UNSUPPORTED;
     }
@@ -224,6 +224,20 @@ int backup_replay_study (const backup_replay_t *self, const backup_log_group_t *
         run.is_watched = true;
         run.bounds.least = run.bounds.most = group->index;
         rc = s_replay (&run);
+    }
+    s_end (&run);
+    return rc;
+}
+
+int backup_replay_visit (const backup_replay_t *self, const backup_log_group_t *group,
+                         backup_visit_fn *visit, void *context)
+{
+    s_run_t run;
+    int rc = s_begin (&run, self, group);
+    if (rc == 0) {
+        run.bounds.least = run.bounds.most = group->index;
+        rc = s_replay (&run);
+        visit (context, run.store, run.last.wall_ms);
     }
     s_end (&run);
     return rc;

@@ -22,6 +22,14 @@ typedef struct {
 // Show the moment all that the log has of a group.
 int backup_replay_study (const backup_replay_t *self, const backup_log_group_t *group);
 
+// Takes a group's state, and the wall time of its last entry.
+typedef void (backup_visit_fn) (void *context, const dtkv_store_t *store, uint64_t wall_ms);
+
+// Show `visit` the group at the end of the log, which need not be narrowed. If the log is damaged, that
+// is the state before the damage.
+int backup_replay_visit (const backup_replay_t *self, const backup_log_group_t *group,
+                         backup_visit_fn *visit, void *context);
+
 // Write the group's files into a draft, as the group was at the moment. Unless the moment has studied the
 // group, the group must be the only one. `key` may be NULL. *written stays empty if the group had no
 // entries yet; the caller deinits it in any case.

@@ -179,7 +179,7 @@ static void s_read_source (admin_revivals_t *self, admin_revival_t *item)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
     const cluster_group_t *group = cluster_catalog_group (catalog, item->request.group);
-    const bool has_rules = catalog->rules.group == item->request.group;
+    const bool has_rules = admin_revivals_rules_group (self) == item->request.group;
     if (!has_rules && !(group && group->is_tree)) {
         return;
     }
@@ -188,11 +188,18 @@ static void s_read_source (admin_revivals_t *self, admin_revival_t *item)
         .group = item->request.group, .timeout_ms = ADMIN_ASK_MS, .read_mode = DT_READ_STALE};
     protocol_subtree_status_t status;
     if (client && admin_subtree_status (client, options, &status, NULL) == DT_SUCCESS) {
-        const uint64_t last = item->revived.last_index - status.index_offset;
-        self->undoes_rules |=
-            has_rules && catalog->rules.index > last + (item->revived.revival - 1) * RULES_LEAP;
-        item->position = last + 1;
+        item->position = item->revived.last_index - status.index_offset + 1;
     }
+    // A replica that has just restarted answers no read, but it has a status.
+    dt_result_t *result = NULL;
+    if (client && has_rules && dt_client_status (client, &options, &result) == DT_SUCCESS) {
+        admin_node_t source = {0};
+        admin_node_read (&source, result);
+        self->kept_rules = item->revived.last_index - source.index_offset +
+                           (item->revived.revival - 1) * RULES_LEAP;
+        self->undoes_rules |= catalog->rules.index > self->kept_rules;
+    }
+    dt_result_free (&result);
 }
 
 void admin_revivals_try (admin_revivals_t *self, uint32_t group)

@@ -25,6 +25,7 @@ typedef struct {
     size_t count;
     admin_link_t *peers; // Owned. For each node of the view; opened when it is needed.
     cluster_ids_t moved; // Running nodes that are not at their recorded addresses.
+    uint64_t kept_rules; // The edition of the access rules that is kept; 0 if that is not known.
     bool undoes_rules;   // A node knows of access rules that the revived group lacks.
     int rc;              // Of the first failure.
 } admin_revivals_t;
@@ -37,6 +38,13 @@ void admin_revivals_carry_out (admin_revivals_t *self);
 
 // A client of one node of the view, which `self` owns. NULL if the node does not answer.
 dt_client_t *admin_revivals_peer (const admin_revivals_t *self, uint32_t node_id);
+
+// The group that holds the access rules, or 0.
+static inline uint32_t admin_revivals_rules_group (const admin_revivals_t *self)
+{
+    const cluster_catalog_t *catalog = &self->view.catalog;
+    return catalog->rules.group ? catalog->rules.group : catalog->rules_group;
+}
 
 void admin_revivals_deinit (admin_revivals_t *self);
 

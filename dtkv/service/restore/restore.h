@@ -89,6 +89,7 @@ typedef struct {
     bool
         is_incomplete; // A key, group, topic or feed's source is left out, or a removal, as a note has said.
     dt_buffer_t path; // For restore_step_path.
+    uint64_t lost_ms; // Only a revival, which has no reader: writes from this time on may be lost.
 } restore_t;
 
 // Compare the backup with the cluster, and fill `parts` and `items`. This changes nothing.

@@ -66,6 +66,12 @@ int restore_mounts_remove (restore_t *self);
 // Keep the markers of `once` from reporting as done the writes that the restore undoes.
 int restore_markers_void (restore_t *self);
 
+// The same for all markers from a wall time on.
+int restore_markers_void_since (service_caller_t *caller, uint64_t since_ms);
+
+// Correct the steps of a part so that no revoked client key or token comes back.
+int restore_rules_plan (restore_t *self, restore_part_t *part);
+
 // Warn of the quotas, kept versions and voters that a piece had in the backup, and lacks now.
 void restore_settings_tell (restore_t *self, const restore_piece_t *piece);
 

@@ -108,6 +108,7 @@ int restore_keys_add (restore_t *self, const restore_piece_t *piece, const dtkv_
     restore_plan_init (&part->plan, top, piece->from.bytes == 0 || piece->to.bytes == 0,
                        self->keeps_new);
     int rc = s_compare (self, part);
+    rc = rc ? rc : restore_rules_plan (self, part);
     rc = rc ? rc : restore_types_plan (self, part, piece);
     s_keep_values (part);
     if (rc == 0 && part->plan.topics > 0 && !self->is_keys_only &&

@@ -8,8 +8,12 @@
 #include "transport/protocol/protocol_index.h"
 
 // The index alone may be of another group, and the time alone of a clock that is wrong.
-static bool s_is_saved (const backup_manifest_t *manifest, const dt_node_t *marker)
+static bool s_is_saved (const restore_t *self, const dt_node_t *marker)
 {
+    if (!self->reader) {
+        return marker->meta.modify_time_ms < self->lost_ms;
+    }
+    const backup_manifest_t *manifest = backup_reader_manifest (self->reader);
     bool is_saved = false;
     for (size_t i = 0; i < manifest->groups_count; i++) {
         const uint64_t last = manifest->groups[i].index + manifest->groups[i].index_offset;
@@ -40,7 +44,6 @@ static int s_void (restore_t *self, dt_bytes_t directory, const dt_list_item_t *
 // *is_whole: the directory could be listed to its end.
 static int s_void_below (restore_t *self, dt_bytes_t directory, bool *is_whole)
 {
-    const backup_manifest_t *manifest = backup_reader_manifest (self->reader);
     const dt_call_options_t options = self->caller->options (self->caller, DT_RECURSIVE | DT_META);
     dt_list_t *list = client_list_open (self->caller->client, directory, 0, &options);
     dt_list_item_t item;
@@ -48,7 +51,7 @@ static int s_void_below (restore_t *self, dt_bytes_t directory, bool *is_whole)
     while (rc == 0 && !(rc = restore_interruption (self)) &&
            dt_list_next (list, &item) == DT_SUCCESS) {
         if (item.node.flags & DT_NODE_TEMPORARY && txn_marker_is_value (item.node.value) &&
-            !s_is_saved (manifest, &item.node)) {
+            !s_is_saved (self, &item.node)) {
             dt_buffer_clear (&self->path);
             rc = s_void (self, directory, &item);
         }
@@ -93,4 +96,18 @@ int restore_markers_void (restore_t *self)
         }
     }
     return rc ? rc : s_void_below (self, self->to, &is_whole);
+}
+
+int restore_markers_void_since (service_caller_t *caller, uint64_t since_ms)
+{
+    restore_t self = {.caller = caller, .lost_ms = since_ms};
+    bool is_whole = false;
+    int rc = s_void_below (&self, dt_text (""), &is_whole);
+    if (rc == 0 && !is_whole) {
+        service_note (caller, "not all groups can be searched for markers of `once`, so a "
+                              "transaction that has lost a part may still count as done");
+        rc = s_void_below (&self, dt_text (TXN_MARKERS_PATH), &is_whole);
+    }
+    restore_deinit (&self);
+    return rc;
 }
