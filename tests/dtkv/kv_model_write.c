@@ -58,6 +58,48 @@ static void s_begin_life (kv_model_t *self, kv_model_node_t *node)
     node->attached = self->attaches;
 }
 
+// Whether a directory above a path has ever lost a child.
+static bool s_has_removal_above (const kv_model_t *self, const uint8_t *path, size_t bytes)
+{
+    bool has = false;
+    while (bytes > 0) {
+        bytes = kv_model_parent_bytes (path, bytes);
+        uint64_t children = 0;
+        for (size_t i = 0; i < self->count; i++) {
+            const kv_model_node_t *node = &self->nodes[i];
+            children += node->path_bytes > 0 && kv_model_below (node, path, bytes) &&
+                        kv_model_parent_bytes (node->path, node->path_bytes) == bytes;
+        }
+        has |= kv_model_find (self, path, bytes)->child_version > children;
+    }
+    return has;
+}
+
+static uint64_t s_last_number (const kv_model_t *self, msgpack_slice_t base, size_t parent)
+{
+    const kv_model_node_t *directory = kv_model_find (self, base.data, parent);
+    uint64_t last = directory->child_version;
+    if (!self->agreed.has_level_14) {
+        return last;
+    }
+    if (last < directory->create_index && s_has_removal_above (self, base.data, parent)) {
+        last = directory->create_index;
+    }
+    if (last + 1 + PROTOCOL_INDEX_LEAP / 2 <= self->entry->index) {
+        last = self->entry->index;
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        const kv_model_node_t *node = &self->nodes[i];
+        char digits[21] = "";
+        if (node->path_bytes == base.bytes + 20 && memcmp (node->path, base.data, base.bytes) == 0) {
+            memcpy (digits, node->path + base.bytes, 20);
+        }
+        const uint64_t number = strspn (digits, "0123456789") == 20 ? strtoull (digits, NULL, 10) : 0;
+        last = number > last && number < UINT64_C (1) << 53 ? number : last;
+    }
+    return last;
+}
+
 // Put or mkdir (value NULL) under a name made of the parent's child version.
 static int s_sequential (kv_model_t *self, msgpack_slice_t base, const msgpack_slice_t *value,
                          uint64_t flags, dt_buffer_t *body)
@@ -70,7 +112,8 @@ static int s_sequential (kv_model_t *self, msgpack_slice_t base, const msgpack_s
         return kv_model_nil (body, code);
     }
     size_t parent = kv_model_parent_bytes (base.data, base.bytes);
-    uint64_t number = kv_model_find (self, base.data, parent)->child_version + 1;
+    const uint64_t next = s_last_number (self, base, parent) + 1;
+    uint64_t number = next;
     uint8_t path[DTKV_KEY_BYTES_CEILING];
     memcpy (path, base.data, base.bytes);
     for (size_t i = 20; i-- > 0; number /= 10) {
@@ -83,6 +126,7 @@ static int s_sequential (kv_model_t *self, msgpack_slice_t base, const msgpack_s
     }
     kv_model_add (self, path, bytes, !value, value ? *value : (msgpack_slice_t){0});
     s_begin_life (self, kv_model_find (self, path, bytes));
+    kv_model_find (self, base.data, parent)->child_version = next;
     msgpack_write_bin (body, path, (uint32_t) bytes);
     return DTKV_SUCCESS;
 }

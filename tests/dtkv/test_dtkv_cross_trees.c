@@ -427,6 +427,25 @@ START_TEST (sequential_names_continue_in_a_directory_that_has_moved)
 }
 END_TEST
 
+// The reply comes from the trial, and the key from the commit. The directory is new, or was made again.
+START_TEST (a_sequential_name_across_groups_is_the_one_that_is_reported)
+{
+    dtkv_store_tell_level (s_two->store, DT_LEVEL_ONLY_FORWARD);
+    ck_assert_int_eq (kv_remove (s_two, "b.k", 0), 0);
+    if (_i > 0) {
+        MUST (s_two, MKDIR, "['b.q']");
+    }
+    if (_i > 1) {
+        MUST (s_two, RAISE_INDEX, "[3000000000000]");
+    }
+    EXPECT (TRANSACTION, "[[] [[PUT ['a.k' '1']] [PUT ['b.q.s' 'v' 1025]]]]", SUCCESS);
+    char path[32];
+    (void) snprintf (path, sizeof path, "%.25s", strstr (kv_reply (s_one), "b.q.s"));
+    ck_assert_ptr_nonnull (s_node (s_two, path));
+    ck_assert (_i == 0 || strcmp (path, "b.q.s00000000000000000001") > 0);
+}
+END_TEST
+
 START_TEST (too_large_a_move_says_so_and_changes_nothing)
 {
     static char value[1000 * 1000];
@@ -576,6 +595,7 @@ int main (void)
     tcase_add_test (tcase, a_mount_point_that_the_coordinator_does_not_know_is_not_abandoned);
     tcase_add_test (tcase, a_nested_removal_is_refused_only_if_a_later_operation_depends_on_it);
     tcase_add_test (tcase, sequential_names_continue_in_a_directory_that_has_moved);
+    tcase_add_loop_test (tcase, a_sequential_name_across_groups_is_the_one_that_is_reported, 0, 3);
     tcase_add_test (tcase, too_large_a_move_says_so_and_changes_nothing);
     tcase_add_test (tcase, a_transaction_does_not_read_past_a_mount_point_silently);
     tcase_add_test (tcase, the_types_of_a_directory_stay_as_they_were_at_the_vote);

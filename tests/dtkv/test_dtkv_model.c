@@ -42,7 +42,8 @@ static unsigned s_run (const s_options_t *options)
     const dtkv_agreed_t agreed = {.quotas = options->quotas,
                                   .reply_shares = options->seed % 2,
                                   .large_removals = options->seed % 4 < 2,
-                                  .has_level_13 = options->seed % 5 < 3};
+                                  .has_level_13 = options->seed % 5 < 3,
+                                  .has_level_14 = options->seed % 5 < 2};
     dtkv_store_agree (store, &agreed);
     kv_model_agree (model, &agreed);
     for (unsigned i = 0; i < options->steps; i++) {
@@ -52,6 +53,7 @@ static unsigned s_run (const s_options_t *options)
                 .reply_shares = agreed.reply_shares,
                 .large_removals = agreed.large_removals,
                 .has_level_13 = agreed.has_level_13,
+                .has_level_14 = agreed.has_level_14,
                 .value_bytes_max = (i * 7) % 500,
                 .key_bytes_max = i % 400 == 199 ? 60 : 0,
                 .depth_max = i % 600 == 199 ? 9 : 0,

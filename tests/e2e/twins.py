@@ -338,6 +338,11 @@ class Twins:
     def transact(self):
         key = self.key()
         branches = [[self.operation() for _ in range(count)] for count in (3, 2)]
+        # A sequential number may start from an index, and those differ. So start it above them.
+        for branch in branches:
+            for at, (name, arguments, _) in reversed(list(enumerate(branch))):
+                if name == "put_next":
+                    branch.insert(at, ("put", [f"{arguments[0]}{4 * 10**11:020}", "0"], {}))
 
         def send(twin):
             made = [[getattr(do, n)(*a, **o) for n, a, o in branch] for branch in branches]

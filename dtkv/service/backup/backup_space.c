@@ -25,9 +25,8 @@ bool backup_space_is_short (backup_space_t *self, backup_look_t look)
         // Nobody knows yet who has taken the space. The logs may grow by half of what is left.
         *self = (backup_space_t){room_bytes + look.disk_bytes / FREE_PART - look.free_bytes / 2,
                                  look.now_ms};
-    } else if (room_bytes >= self->room_bytes || age_ms >= BACKUP_SPACE_PATIENCE_MS) {
-        *self = (backup_space_t){room_bytes, look.now_ms};
-    } else if (!is_short && age_ms >= BACKUP_SPACE_PATIENCE_MS / 2) {
+    } else if (room_bytes >= self->room_bytes ||
+               age_ms >= BACKUP_SPACE_PATIENCE_MS / (is_short ? 1 : 2)) {
         *self = (backup_space_t){room_bytes, look.now_ms};
     }
     return s_is_short (look, self->room_bytes);
