@@ -114,8 +114,9 @@ bool sim_all_backup_save (sim_all_t *self)
     job.give_up_ns = s_now_ns (&job.env) + MS (1000) * (is_calm ? SIM_ALL_WITHIN_S : PATIENCE_S);
     sim_cluster_say (self->cluster, "node %u saves a backup", node_id);
     dtd_backup_source_t source;
-    dtd_backup_source_init (&source, &(dtd_backup_port_t){&job, &job.env, node_id,
-                                                          SIM_NODE_CLUSTER_ID, 1, s_ask, s_pause});
+    dtd_backup_source_init (&source,
+                            &(dtd_backup_port_t){&job, &job.env, node_id, SIM_NODE_CLUSTER_ID, 1,
+                                                 s_ask, .pause = s_pause});
     backup_manifest_t manifest;
     const int rc = backup_save (&(backup_save_options_t){.directory = job.path,
                                                          .source = &source.save.source,
