@@ -1,10 +1,10 @@
 // The console's past in headless Chromium. test_page_past.py writes the keys, and runs
-//     node past.js CHROMIUM ADDRESS FUNCTION [PREFIX OF SCREENSHOTS]
+//     node past.js CHROMIUM ADDRESS FUNCTION [PREFIX OF SCREENSHOTS [TOKEN]]
 
 import assert from 'node:assert/strict';
 import { launch } from './chromium.js';
 
-const [program, address, chosen, screenshots] = process.argv.slice(2);
+const [program, address, chosen, screenshots, token] = process.argv.slice(2);
 const { browser, context } = await launch(program);
 const page = await context.newPage();
 const writes = page.locator('.past > li:visible');
@@ -106,6 +106,17 @@ const steps = {
       indexes,
       [...new Set(indexes)].sort((a, b) => b - a),
     );
+  },
+
+  async aTeamUndoesItsRemoval() {
+    await page.goto(address);
+    await page.getByLabel('Token').fill(token);
+    await press('Sign in');
+    await page.getByRole('link', { name: 'Changes' }).click();
+    await page.getByRole('heading', { name: 'Earlier writes' }).waitFor();
+    await showPast('teams/shop', 3);
+    await shoot('team');
+    await goBack(writes.filter({ hasText: '6 removed' }), 'Undo only this', 'Undo', 'Undone.');
   },
 
   async theNodeTellsTheTime() {

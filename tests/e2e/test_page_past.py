@@ -7,7 +7,8 @@ import os
 import time
 
 import lib
-from helpers.console import find_chromium
+from helpers.access import Guarded
+from helpers.console import find_chromium, new_token
 
 SHOP = {"name": "shop", "db": {"port": 5432, "host": "db1"}, "open": True}
 
@@ -17,11 +18,11 @@ def start(workspace: lib.Workspace, **settings: str) -> lib.Node:
     return workspace.node(console="tcp://127.0.0.1:*", **settings)
 
 
-def browse(node: lib.Node, steps: str) -> None:
+def browse(node: lib.Node, steps: str, token: str = "") -> None:
     address = node.wait_log(r"console at (http://\S+/)").group(1)
     script = os.path.join(lib.ROOT, "tests/console/past.js")
     shots = os.environ.get("DT_SCREENSHOT", "")
-    lib.run(["node", script, find_chromium(), address, steps, shots], wait_s=180)
+    lib.run(["node", script, find_chromium(), address, steps, shots, token], wait_s=180)
 
 
 def apply(node: lib.Node, path: str, document: object) -> None:
@@ -85,6 +86,30 @@ def test_a_key_that_was_renamed_back_has_each_write_once(workspace: lib.Workspac
     ):
         node.ctl(*line.split())
     browse(node, "historyHasEachWriteOnce")
+
+
+def test_a_team_undoes_a_write_after_others_have_flooded_the_group(
+    workspace: lib.Workspace,
+) -> None:
+    find_chromium()
+    guarded = Guarded(workspace, console="tcp://127.0.0.1:*", past_bytes_max="32MiB")
+    key = os.path.join(workspace.path, "shop.key")
+    guarded.run("key", "new", key, "--name", "shop", "--cluster", guarded.cluster_key)
+    guarded.admin("team", "add", "shop", key)
+    document = workspace.file("shop.json", json.dumps(SHOP))
+    guarded.ask(key, "apply", document, "--to", "teams.shop.app")
+    guarded.ask(key, "rm", "-ry", "teams.shop.app")
+    guarded.ask(key, "put", "-p", "teams.shop.app.later", "work")
+    filler = workspace.file("filler", os.urandom(500000).hex())
+    for _ in range(100):
+        guarded.admin("put", "other", "--file", filler)
+    lib.until(
+        lambda: guarded.admin("log", "other", "--since", "2", "--keys-only", code=None).code == 1,
+        "the group has lost the start of its past",
+    )
+    browse(guarded.cluster.nodes[1], "aTeamUndoesItsRemoval", new_token(guarded, "shop")["token"])
+    found = json.loads(guarded.ask(key, "export", "teams.shop.app", "--format", "json").out)
+    lib.check_equal(found, {**SHOP, "later": "work"})
 
 
 def test_the_clock_of_the_browser_does_not_matter(workspace: lib.Workspace) -> None:
