@@ -61,6 +61,10 @@ def test_an_edit_ends_with_its_sign_in(workspace: lib.Workspace) -> None:
 def test_types_renames_and_line_endings_in_the_keys_view(workspace: lib.Workspace) -> None:
     chromium = find_chromium()
     guarded = Guarded(workspace, console="tcp://127.0.0.1:*")
+    paths = "app", "brief", "plain"
+    rules = [f"{verb} {path}" for verb in ("read", "list", "write") for path in paths]
+    rules.append("watch plain")  # The short history is read with a watch.
+    writer = guarded.add("alice", *rules)
     guarded.admin("versions", "app", "--count", "20")
     file = pathlib.Path(workspace.path, "db.yaml")
     file.write_text(TYPED)
@@ -73,10 +77,6 @@ def test_types_renames_and_line_endings_in_the_keys_view(workspace: lib.Workspac
     for key, text in ("calm", "b"), ("busy", "c"), ("busy", "d"):
         guarded.admin("put", f"brief.{key}", text)
     guarded.admin("forget", guarded.admin("log", "brief", "-n", "1").text.split()[1])
-    paths = "app", "brief", "plain"
-    rules = [f"{verb} {path}" for verb in ("read", "list", "write") for path in paths]
-    rules.append("watch plain")  # The short history is read with a watch.
-    writer = guarded.add("alice", *rules)
     address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
     script = os.path.join(lib.ROOT, "tests/console/configuration.js")
     lib.run(["node", script, chromium, address, writer], wait_s=180)
