@@ -160,6 +160,17 @@ def test_a_clean_stop_ships_and_uploads_every_acknowledged_write(workspace):
         check(int(restored_value(workspace, place)) >= len(acknowledged), f"all are in {place}")
 
 
+def test_a_clean_stop_ships_the_last_writes_while_another_node_is_down(workspace):
+    cluster, folder = lib.Cluster(workspace, 3).start(), Path(workspace.path, "backups")
+    cluster.ctl("put", "-p", "shop.k", "base")
+    cluster.nodes[1].restart(backup_dir=folder, backup_log_every="1h")
+    until(lambda: list(folder.glob("*.log/*.piece")), "the first round")
+    cluster.nodes[3].stop()
+    cluster.ctl("put", "shop.k", "last")
+    cluster.nodes[1].stop()
+    check_equal(restored_value(workspace, folder), "last")
+
+
 def test_a_log_goes_when_its_backup_has_gone(workspace):
     node, folder = shipping_node(workspace)
     put_and_ship(node, "first")

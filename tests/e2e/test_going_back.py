@@ -220,6 +220,7 @@ def test_a_lone_backup_says_that_it_cannot_know_of_revocations(workspace):
     story.go_on()
     said = story.restore(story.folder / "monday")
     check("revoked later work again" in said and "has taken" not in said, said)
+    check("run dtctl raise-index" in said, said)
     story.do("--key", story.key, "get", "shop.paid")
 
 

@@ -10,7 +10,6 @@
 #include "dtkv/service/backup/backup_revoked.h"
 #include "dtkv/service/tree/document_etcd_users.h"
 #include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_index.h"
 
 static const char s_part[] = "restore"; // In log lines.
 
@@ -194,7 +193,6 @@ uint64_t node_restore_forward_revoke (node_restore_forward_t *self, dtkv_store_t
         hash = dt_hash64 (work.edits.data, work.edits.bytes, 0) | 1;
         self->has_changes = true;
     }
-    self->has_leapt |= work.tree->index_offset >= PROTOCOL_INDEX_LEAPT;
     dt_buffer_deinit (&work.users);
     dt_buffer_deinit (&work.edits);
     return hash;
@@ -241,11 +239,9 @@ void node_restore_forward_report (const node_restore_forward_t *self)
             "moment. Check both before clients connect (dtctl access show, dtctl token ls)",
             time);
     }
-    if (self->has_leapt) {
-        dt_log_info (
-            env, s_part,
-            "the saved cluster had been restored or revived before. If you later go back to "
-            "a backup from before that, keep a newer backup directory beside it, or else "
-            "fencing tokens may fall unless you run dtctl raise-index");
-    }
+    dt_log_info (
+        env, s_part,
+        "fencing tokens keep rising, unless the cluster has been restored or revived twice "
+        "since the newest backup that is known here. In that case, run dtctl raise-index "
+        "before clients connect");
 }

@@ -18,7 +18,6 @@ typedef struct {
     bool has_credentials; // A restored group has access rules or etcd's users.
     bool has_changes;     // Some of those were changed.
     uint64_t known_ms;    // Revocations are known up to this time; 0: up to the backup.
-    bool has_leapt;       // A restored group had been restored or revived before.
 } node_restore_forward_t;
 
 // `reader` may be NULL. The arguments are borrowed. `path` is as in backup_later_t.
