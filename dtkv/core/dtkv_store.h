@@ -163,6 +163,10 @@ const dtkv_access_t *dtkv_store_access (const dtkv_store_t *self);
 // to get those.
 uint64_t dtkv_store_rules_index (const dtkv_store_t *self);
 
+// The last entry in the history that is older than past-age, if that is later than `known`; otherwise `known`.
+// A store with tracked paths has no such limit, because etcd's clients decide how long their revisions last.
+uint64_t dtkv_store_aged_index (const dtkv_store_t *self, uint64_t known);
+
 // Index of the last applied entry, 0 before the first. Like all indexes that the store gives out, it
 // is the entry's position in the log plus the tree's index_offset.
 uint64_t dtkv_store_applied_index (const dtkv_store_t *self);

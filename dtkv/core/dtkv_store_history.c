@@ -84,6 +84,14 @@ bool dtkv_store_history_is_full (const dtkv_store_t *self)
     return complete > self->history_start && complete > self->tree.forgotten;
 }
 
+uint64_t dtkv_store_aged_index (const dtkv_store_t *self, uint64_t known)
+{
+    const bool has_limit = self->past_age_ms != 0 && !self->tree.tracks;
+    const dtkv_since_t since = {has_limit ? dtkv_left (self->read_wall_ms, self->past_age_ms) : 0,
+                                UINT64_MAX, &self->history, .dates = &self->dates};
+    return dtkv_most (dtkv_since_index (&since, known), known);
+}
+
 void dtkv_store_let_history_rest (dtkv_store_t *self, bool may)
 {
     self->history_may_rest = may;

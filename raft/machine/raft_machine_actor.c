@@ -40,8 +40,9 @@ static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, 
                      int code, uint64_t index)
 {
     const net_request_t *request = &requests->items[at];
-    // The reply to watch_add has code 0 even if some of its watches were refused.
-    const bool may_refuse = code > 0 || request->operation == PROTOCOL_WATCH_ADD;
+    // These two have code 0 even if some of the watches, or the oldest changes, were refused.
+    const bool may_refuse = code > 0 || request->operation == PROTOCOL_WATCH_ADD ||
+                            request->operation == PROTOCOL_VERSIONS_LOG;
     net_answer_t answer = {
         .code = code,
         .index = index,

@@ -46,7 +46,7 @@ def write_much(node, path, mib, *flags):
 
 
 def test_no_read_shows_a_value_that_was_replaced_too_long_ago(workspace):
-    """The history in memory still has it, which watches and kept versions may use."""
+    """The history in memory still has it, and kept versions have limits of their own."""
     node = workspace.node(past_age="2s", groups="1,2", console=ANY_PORT)
     node.ctl("mount", "-p", "app.far", "2")
     node.ctl("versions", "kept", "--count", "5")
@@ -77,8 +77,12 @@ def test_no_read_shows_a_value_that_was_replaced_too_long_ago(workspace):
             check_equal(Http(node).ask("GET", url).status, 410, url)
     check(SECRET not in node.ctl("log", "app", code=None).text, "the log of the whole past")
     check_equal(node.ctl("get", "--at", indexes[1], "app.same").text, "1", "an unchanged key")
-    watched = node.ctl("watch", paths[1], "--from", indexes[1], "-n", "1").text
-    check(paths[1] in watched, watched)
+    ran = node.ctl("watch", paths[1], "--from", indexes[1], "-n", "1", "--previous", code=None)
+    check(ran.code != 0 and SECRET not in ran.text, ran)
+    latest = str(node.ctl("put", "app.later", "1", "-o", "json").record()["index"])
+    node.ctl("rm", "app.same")
+    watched = node.ctl("watch", "app.same", "--from", latest, "-n", "1").text
+    check("app.same" in watched, f"the removal of an old key is recent: {watched}")
     for moment in indexes[2], then:
         check(SECRET in node.ctl("diff", "kept", moment).text, "kept versions")
     node.ctl("revert", "kept", then)

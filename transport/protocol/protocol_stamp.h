@@ -119,4 +119,9 @@ static inline uint64_t protocol_moment_latest (protocol_moment_t self)
     return has_time && end_of_ms < self.most ? end_of_ms : self.most;
 }
 
+// The message of a page of versions_log that ends at the time of the reader's grant.
+#define PROTOCOL_LOG_IS_CUT                                                                        \
+    "the changes from before you got your permission are not shown, because it was not granted "   \
+    "--with-past"
+
 #endif // PROTOCOL_STAMP_H

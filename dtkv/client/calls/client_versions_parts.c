@@ -398,6 +398,7 @@ typedef struct {
         end_stamp; // With `end_path`, the last position that all parts have covered; 0: all have ended.
     dt_buffer_t end_path;
     uint64_t lost_stamp, split_stamp; // The highest of the parts (dtkv_versions.h).
+    bool is_cut;                      // A part has ended at the time of the reader's grant.
 } s_page_t;
 
 static int s_compare (s_item_t one, s_item_t other)
@@ -477,6 +478,7 @@ static void s_merge (s_page_t *self, s_walk_t *walk)
         msgpack_cursor_fail (&walk->cursor);
     }
     s_refer (walk);
+    self->is_cut |= self->is_log && walk->code == 0 && walk->result->message.bytes > 0;
     if (self->is_log && walk->extra >= 2 && walk->code == 0) {
         const uint64_t lost = msgpack_cursor_uint (&walk->cursor);
         const uint64_t split = msgpack_cursor_uint (&walk->cursor);
@@ -513,9 +515,11 @@ static int s_end_page (s_page_t *self, s_walk_t *walk, dt_result_t **result_p)
     } else {
         msgpack_write_nil (&body);
     }
-    if (walk->code == 0 && s_may_lack_shares (self)) {
-        (walk->first ? walk->first : walk->result)->message =
-            dt_text ("older writes to several groups may lack changes that are no longer kept");
+    if (walk->code == 0 && (self->is_cut || s_may_lack_shares (self))) {
+        (walk->first ? walk->first : walk->result)->message = dt_text (
+            self->is_cut
+                ? PROTOCOL_LOG_IS_CUT
+                : "older writes to several groups may lack changes that are no longer kept");
     }
     dt_buffer_deinit (&self->items);
     dt_buffer_deinit (&self->end_path);

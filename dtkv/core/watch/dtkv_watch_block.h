@@ -44,6 +44,7 @@ typedef struct {
     bool is_first;          // It continues no block: the feed began, or the store was replaced.
     uint64_t applied;       // The store's applied index.
     uint64_t rules_index;   // As dtkv_store_rules_index.
+    uint64_t aged_index;    // As dtkv_store_aged_index.
     dtkv_limits_t limits;   // The store's limits.
     uint32_t group;         // The id of the store's group.
     dt_buffer_t arriving;   // Owned: the path of a subtree that is being moved here; or empty.

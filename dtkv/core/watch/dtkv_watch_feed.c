@@ -191,14 +191,16 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     const uint64_t switch_index = switches->count ? switches->items[switches->count - 1].index : 0;
     const bool has_new_rules =
         access != self->access || access->built_from != self->access_built_from;
+    const uint64_t aged_index = dtkv_store_aged_index (store, self->aged_index);
     if (self->has_begun && !query && !has_new_rules && applied == self->applied &&
-        !dtkv_history_is_past (history, &self->history)) {
+        aged_index == self->aged_index && !dtkv_history_is_past (history, &self->history)) {
         return NULL;
     }
     dtkv_watch_block_t *block = dt_zalloc (1, sizeof *block);
     block->is_first = !self->has_begun;
     block->applied = applied;
     block->rules_index = dtkv_store_rules_index (store);
+    block->aged_index = aged_index;
     block->limits = *dtkv_store_limits (store);
     s_add_arrival (block, dtkv_store_tree (store));
     dtkv_history_cut (history, &self->history, &block->changes);
@@ -235,6 +237,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     *self = (dtkv_watch_feed_t){
         .has_begun = true,
         .applied = applied,
+        .aged_index = aged_index,
         .history = self->history,
         .gaps = history->gaps,
         .access = access,

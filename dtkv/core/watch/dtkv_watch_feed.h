@@ -13,6 +13,7 @@
 typedef struct {
     bool has_begun;              // A block was made.
     uint64_t applied;            // Of the last block.
+    uint64_t aged_index;         // Likewise.
     dtkv_history_mark_t history; // How far the history was sent.
     uint64_t gaps;               // How many gaps it had then.
     const dtkv_access_t *access; // The rules that were sent. Only the address is used,

@@ -35,6 +35,7 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
     }
     self->applied = block->applied;
     self->rules_index = block->rules_index;
+    self->aged_index = block->aged_index;
     self->limits = block->limits;
     dtkv_history_mirror_add (&self->mirror, &block->changes);
     self->has_lost_rights =
@@ -79,9 +80,10 @@ uint64_t watch_view_oldest (const watch_view_t *self, uint64_t who, msgpack_slic
     const dtkv_since_t since = {
         dtkv_access_since (&self->access, dtkv_access_who (&self->access, who), path),
         self->rules_index, .history = history};
-    return dtkv_most (
-        dtkv_most (dtkv_history_oldest_watch (history), dtkv_since_last (&since, path, after)),
-        dtkv_erasures_last (&self->erasures, history, path, after, NULL));
+    const uint64_t hidden =
+        dtkv_most (dtkv_since_last (&since, path, after),
+                   dtkv_erasures_last (&self->erasures, history, path, after, NULL));
+    return dtkv_most (dtkv_most (dtkv_history_oldest_watch (history), self->aged_index), hidden);
 }
 
 // --- the newest event of a path ------------------------------------------------------------------

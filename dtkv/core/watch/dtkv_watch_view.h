@@ -11,6 +11,7 @@ typedef struct {
     uint64_t applied;             // The index of the last block.
     dtkv_limits_t limits;         // The store's limits at that index,
     dtkv_history_mirror_t mirror; // its history,
+    uint64_t aged_index;          // how much of that is too old for a new watch,
     dtkv_access_t access;         // the rules by which it judges reads,
     uint64_t rules_index;         // since when its log has had those,
     bool has_lost_rights;         // whether the last block took a permission away,

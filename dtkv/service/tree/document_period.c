@@ -63,12 +63,15 @@ static int s_each_kept (const document_period_t *self, s_reading_t *reading, dt_
 {
     document_log_t *log = &reading->log;
     s_newest_t before = {.stamp = document_period_kept (self, self->from)};
-    const int code = self->index
-                         ? DT_SUCCESS
-                         : s_find_newest (log->caller, log->path, self->from, &before, result_p);
+    int code = self->index ? DT_SUCCESS
+                           : s_find_newest (log->caller, log->path, self->from, &before, result_p);
     reading->floor = before.stamp;
     log->cursor.index = document_period_kept (self, self->to);
-    return code ? code : s_read_kept (log, result_p);
+    code = code ? code : s_read_kept (log, result_p);
+    // The last page says so if writes are missing, as those before the reader's grant are.
+    const bool has_gap = code == DT_SUCCESS && !self->index && log->cursor.index == 0 &&
+                         log->stamp > reading->floor && (*result_p)->message.bytes > 0;
+    return has_gap ? DT_COMPACTED : code;
 }
 
 int document_period_each (const document_period_t *self, service_caller_t *caller, dt_bytes_t path,

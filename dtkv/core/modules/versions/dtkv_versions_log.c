@@ -186,9 +186,7 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
         msgpack_write_uint (reply, self.scope.split_stamp);
     }
     if (self.is_cut) {
-        (void) dtkv_refuse (view->why, 0,
-                            "the changes from before you got your permission are not shown, "
-                            "because it was not granted --with-past");
+        (void) dtkv_refuse (view->why, 0, PROTOCOL_LOG_IS_CUT);
     }
     dt_buffer_deinit (&self.after);
     dt_buffer_deinit (&self.key);
