@@ -13,6 +13,7 @@
 #include "raft/session/dtkv_agreed.h"
 #include "raft/session/dtkv_limits.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/session/dtkv_access.h"
 #include "tests/dtkv/access_model.h"
 
 typedef struct kv_model kv_model_t;
@@ -26,6 +27,8 @@ typedef struct {
     const access_model_t *rules;
     const char *who; // NULL: the local administrator
     uint64_t number; // by which sessions know him
+    // The rules before the entry, from which a rule that is put gets its times. NULL: it gets none.
+    const dtkv_access_t *access;
 } kv_model_guard_t;
 
 // Judge them from now on (borrowed). The entries name the principal's number.

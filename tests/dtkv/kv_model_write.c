@@ -1,3 +1,4 @@
+#include "raft/session/dtkv_access_since.h"
 #include "tests/dtkv/kv_model_internal.h"
 
 #include <stdlib.h>
@@ -131,7 +132,7 @@ static int s_sequential (kv_model_t *self, msgpack_slice_t base, const msgpack_s
     return DTKV_SUCCESS;
 }
 
-int kv_model_put (kv_model_t *self, msgpack_slice_t path, msgpack_slice_t value, uint64_t flags,
+static int s_put (kv_model_t *self, msgpack_slice_t path, msgpack_slice_t value, uint64_t flags,
                   dt_buffer_t *body)
 {
     if (self->agreed.has_level_13 && (flags & PROTOCOL_FLAG_KEEP_TTL) && !self->owner &&
@@ -184,6 +185,24 @@ int kv_model_put (kv_model_t *self, msgpack_slice_t path, msgpack_slice_t value,
         s_begin_life (self, node);
     }
     return DTKV_SUCCESS_OVERWRITE;
+}
+
+// The model knows when a rule gets times. Which ones it gets is the subject of test_dtkv_since.c.
+int kv_model_put (kv_model_t *self, msgpack_slice_t path, msgpack_slice_t value, uint64_t flags,
+                  dt_buffer_t *body)
+{
+    dtkv_rule_t rule;
+    dt_buffer_t text = {0};
+    if (self->agreed.has_level_14 && self->guard && self->guard->access && value.bytes > 0 &&
+        dtkv_access_name_rule (path, &rule) && rule.kind != DTKV_RULE_LIMITS) {
+        rule.text = value;
+        dtkv_access_stamp (self->guard->access, &rule, &(dtkv_rule_reading_t){.limits = &self->limits},
+                           self->entry->wall_ms, &text);
+        value = (msgpack_slice_t){text.data, text.bytes};
+    }
+    const int code = s_put (self, path, value, flags, body);
+    dt_buffer_deinit (&text);
+    return code;
 }
 
 int kv_model_mkdir (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_buffer_t *body)

@@ -248,7 +248,8 @@ static s_world_t *s_world_new (int run, uint32_t sessions_max, uint32_t level)
     self->level = level;
     const dtkv_agreed_t agreed = {.reply_shares = true,
                                   .has_level_11 = level >= DT_LEVEL_CORRECTIONS,
-                                  .has_level_13 = level >= DT_LEVEL_SAFE_DEFAULTS};
+                                  .has_level_13 = level >= DT_LEVEL_SAFE_DEFAULTS,
+                                  .has_level_14 = level >= DT_LEVEL_OWN_PAST};
     dtkv_store_agree (self->store, &agreed);
     dtkv_store_agree (self->replica, &agreed);
     kv_model_agree (self->model, &agreed);

@@ -30,7 +30,7 @@ static const struct {
 } s_flags[] = {FLAG (quotas),        FLAG (reply_shares),    FLAG (large_removals),
                FLAG (wall_timers),   FLAG (has_level_11),    FLAG (voids_sessions),
                FLAG (splices_types), FLAG (has_timer_turns), FLAG (has_many_rates),
-               FLAG (carries_marks), FLAG (has_level_13)};
+               FLAG (carries_marks), FLAG (has_level_13),    FLAG (has_level_14)};
 
 static const char *s_forced;
 

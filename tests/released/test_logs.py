@@ -20,7 +20,7 @@ FLAGS = {
     "0.4.0": "splices_types carries_marks has_many_rates has_timer_turns voids_sessions",
     "0.5.0": "has_level_13",
     "0.6.0": "has_level_13",
-    "0.7.0": "",
+    "0.7.0": "has_level_14",
 }
 
 

@@ -373,12 +373,9 @@ static void s_commit_rules (s_world_t *self, int tries)
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 5);
     msgpack_write_text (&body, judge->changed ? "@access.who.bob" : "@access.who.ann");
-    msgpack_write_uint (&body, 0); // compares the value
-    if (judge->before[0]) {
-        msgpack_write_text (&body, judge->before);
-    } else {
-        msgpack_write_nil (&body);
-    }
+    msgpack_write_uint (&body,
+                        1); // It compares the key's version, so a late attempt changes nothing.
+    msgpack_write_uint (&body, judge->writes[judge->changed] - 1);
     msgpack_write_text (&body, judge->rules[judge->changed]);
     msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
     const s_request_t request = {.node_id = self->has_moved ? JOINER : 1,

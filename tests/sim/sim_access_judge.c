@@ -28,8 +28,7 @@ void sim_access_judge_change (sim_access_judge_t *self, dt_random_t *random)
     memcpy (self->permissions[self->sent], self->permissions[self->sent - 1],
             SIM_ACCESS_PRINCIPALS);
     self->permissions[self->sent][who] = (uint8_t) granted;
-    memcpy (self->before, self->rules[who], sizeof self->before);
-    // The version in a path makes each rule unique, so that a late compare-and-set changes nothing.
+    self->writes[who]++;
     snprintf (self->rules[who], sizeof self->rules[who],
               "key %016" PRIx64 "%048d\nlist v%" PRIu32 "\n%s%s%s%s%s", sim_access_who (who), 0,
               self->sent, granted & SIM_ACCESS_PUBLISH ? "publish topic\n" : "",

@@ -35,9 +35,9 @@ typedef struct {
     uint32_t sent;         // The newest version that may be committed.
     uint32_t acknowledged; // The newest one that certainly is; `sent` or the one before.
     uint32_t changed;      // The principal that version `sent` changes,
-    char rules[SIM_ACCESS_PRINCIPALS][SIM_ACCESS_RULE_BYTES]; // its rule in that version,
-    char before[SIM_ACCESS_RULE_BYTES];                       // and before it; "": it had none.
-} sim_access_judge_t;                                         // all zero: there are no rules
+    char rules[SIM_ACCESS_PRINCIPALS][SIM_ACCESS_RULE_BYTES]; // and its rule in that version.
+    uint64_t writes[SIM_ACCESS_PRINCIPALS]; // How many versions have changed each rule.
+} sim_access_judge_t;                       // all zero: there are no rules
 
 // What the connection of a client proves. For sim_port_prove.
 uint64_t sim_access_who (uint32_t client);

@@ -178,6 +178,7 @@ static uint64_t s_ask_as (sim_check_t *self, uint64_t who)
         .rules = &self->rules,
         .who = who == DTKV_ACCESS_LOCAL ? NULL : self->who,
         .number = principal->number,
+        .access = access,
     };
     kv_model_guard_by (self->model, access->in_force ? &self->guard : NULL);
     return principal->number;
@@ -221,8 +222,8 @@ static void s_apply_twins (sim_check_t *self, const dt_entry_t *entry, const s_r
         dtkv_store_agree (self->twin, &agreed);
         kv_model_agree (self->model, &agreed);
     }
-    int code = dtkv_store_apply (self->twin, entry, &self->one, &outcome);
     int plain = kv_model_apply (self->model, &asked, &self->two, &index);
+    int code = dtkv_store_apply (self->twin, entry, &self->one, &outcome);
     watch_truth_take (&self->truth, self->twin);
     if (entry->type != DT_ENTRY_COMMAND) {
         return;
