@@ -1,5 +1,6 @@
 """The limits of the retained log and of its replays: age, disks, memory, and fairness between readers."""
 
+import collections
 import contextlib
 import itertools
 import os
@@ -255,25 +256,35 @@ def test_a_replay_whose_file_is_missing_says_so(workspace):
     check_equal(node.ctl("get", "--at", later, "k").text, "bad")
 
 
+SLOW_REPLAY = (
+    "--op get --preload 600000 --key-count 600000 --value-size 10 --warmup 0 --duration 0.1"
+)
+
+
 def flood(client, time_ms, stop):
-    """Keep 200 reads of different paths under way."""
-    numbers = itertools.count()
-    while not stop.is_set():
-        paths = [f"busy{next(numbers) % 5000}.settings.plan" for _ in range(200)]
-        for sent in [client.send(Op.GET_AT, [path, 1 << 62 | time_ms]) for path in paths]:
-            client.wait(sent)
+    """Keep 2,000 reads of different paths under way."""
+    waiting = collections.deque()
+    for number in itertools.count():
+        if stop.is_set():
+            return
+        path = f"busy{number % 5000}.settings.plan"
+        waiting.append(client.send(Op.GET_AT, [path, 1 << 62 | time_ms]))
+        if len(waiting) == 2000:
+            client.wait(waiting.popleft())
 
 
 def test_many_reads_of_one_principal_leave_another_its_turn(workspace):
-    """The busy one's paths have only the root in common, whose changes do not fit into the memory."""
-    guarded = Guarded(workspace, memory_max="32MiB", history_bytes_max="128KiB")
+    """The busy one's paths have only the root in common, where much has changed. A replay takes over a second."""
+    guarded = Guarded(workspace, memory_max="256MiB", history_bytes_max="128KiB")
     guarded.admin("put", "-p", "quiet.price", "good")
     busy = guarded.add("busy", "all .")
     quiet = guarded.add("quiet", "all quiet")
     then = moment_now()
     guarded.admin("put", "quiet.price", "bad")
-    lines = "".join(f"put filler {os.urandom(1 << 16).hex()}\n" for _ in range(400))
+    lines = "".join(f"put filler {os.urandom(1 << 16).hex()}\n" for _ in range(600))
     guarded.run("-e", guarded.cluster.endpoints, "batch", "-", stdin=lines.encode())
+    bench = [workspace.program("dtkv/bench/dtbench"), "--endpoint", guarded.cluster.endpoints]
+    lib.run([*bench, "--key", busy, *SLOW_REPLAY.split()])
     stop = threading.Event()
     with contextlib.closing(connect(guarded, busy)) as client, ThreadPoolExecutor() as pool:
         time_ms = int(datetime.fromisoformat(then).timestamp() * 1000)
