@@ -133,6 +133,7 @@ foreach (bug feed-parcel-repeated feed-overtaken)
 endforeach ()
 dt_test (test_dtkv_versions_move SOURCES test_dtkv_versions_move.c LINK dt_kv_model)
 dt_test (test_dtkv_moments SOURCES test_dtkv_moments.c LINK dt_cross_world)
+dt_test (test_dtkv_focus SOURCES test_dtkv_focus.c LINK dt_dtkv_core)
 dt_test (test_dtkv_versions_parts SOURCES test_dtkv_versions_parts.c LINK dt_cross_world)
 dt_test (test_dtkv_versions
     SOURCES test_dtkv_versions.c ../sim/sim_planted.c
