@@ -171,6 +171,37 @@ def test_a_clean_stop_ships_the_last_writes_while_another_node_is_down(workspace
     check_equal(restored_value(workspace, folder), "last")
 
 
+def test_a_clean_stop_takes_a_backup_if_the_log_cannot_go_on(workspace):
+    node, folder, far, _ = uploading_node(workspace, backup_keep=1)
+    node.ctl("group", "add", "9")
+    await_shipped(node)
+    for gap in ("group", "rm", "9"), ("forget", "--versions", "shop.k"):
+        node.restart(backup_log_every="1h")
+        until(lambda: metrics(node).get("scheduled_backup_log_timestamp_seconds"), "a round")
+        node.ctl("put", "shop.k", "before")
+        node.ctl(*gap, "--yes")
+        node.ctl("put", "shop.k", gap[0])
+        node.stop()
+        for place in folder, far:
+            check_equal(restored_value(workspace, place), gap[0], f"the value in {place}")
+        check_equal(len(scheduled_backups(folder)), 1, "backups")
+        node.start()
+    check("may be missing" not in node.log(), node.log())
+
+
+def test_a_clean_stop_takes_the_first_backup_or_warns(workspace):
+    folder = Path(workspace.file("backups", b"in the way"))
+    node = workspace.node(backup_dir=folder / "own")
+    node.stop()
+    check("last writes before this stop may be missing" in node.log(), node.log())
+    node.start()
+    node.ctl("put", "-p", "shop.k", "last")
+    folder.unlink()
+    folder.mkdir()
+    node.stop()
+    check_equal(restored_value(workspace, folder / "own"), "last")
+
+
 def test_a_log_goes_when_its_backup_has_gone(workspace):
     node, folder = shipping_node(workspace)
     put_and_ship(node, "first")

@@ -353,11 +353,24 @@ static void s_follow_schedule (backup_schedule_t *self)
     }
 }
 
+// For a stop at which the log cannot be continued, or has not begun.
+static bool s_save_last (backup_schedule_t *self)
+{
+    if (!self->options.has_settled (self->options.context) || s_open_store (self) != 0 ||
+        s_save (self, false) != 0) {
+        return false;
+    }
+    s_note_step (self);
+    backup_shipper_follow (&self->shipper);
+    (void) s_prune (self); // It logs a failure.
+    return true;
+}
+
 // The source gives up while `is_stopping` is set, so that is taken back for the last round.
 static void s_ship_last_writes (backup_schedule_t *self)
 {
     pthread_mutex_lock (&self->lock);
-    const bool may_ship = *self->shipper.base && !self->is_given_up;
+    const bool may_ship = self->options.log_every_ms > 0 && !self->is_given_up;
     *self->options.is_stopping = !may_ship;
     pthread_mutex_unlock (&self->lock);
     if (!may_ship) {
@@ -365,7 +378,16 @@ static void s_ship_last_writes (backup_schedule_t *self)
     }
     s_note_step (self);
     self->options.end_writes (self->options.context);
-    if (!backup_shipper_finish (&self->shipper) || !self->options.uploads_log) {
+    backup_why_t why;
+    const int rc = backup_shipper_finish (&self->shipper, &why);
+    const bool is_saved = rc == DT_ERR_GAP && s_save_last (self);
+    if (rc != 0 && !is_saved) {
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "the last writes before this stop may be missing from backup-dir: %s",
+                     why.text);
+        return;
+    }
+    if (!is_saved && !self->options.uploads_log) {
         return;
     }
     s_note_step (self);

@@ -80,7 +80,8 @@ bool backup_schedule_pause (backup_schedule_t *self, uint32_t duration_ms, bool 
 // Any thread. It waits for no disk.
 backup_schedule_state_t backup_schedule_state (backup_schedule_t *self);
 
-// Give up a backup that is in progress, ship and upload the last writes, and free the schedule.
+// Give up a backup that is in progress, ship and upload the last writes, and free the schedule. If the
+// log cannot take those writes, a new backup does.
 // DT_ERR_TIMEOUT: the thread is stuck in the file system
 // and still has what it borrowed, so the process must end without freeing that.
 int backup_schedule_stop (backup_schedule_t *self);

@@ -165,16 +165,18 @@ void backup_shipper_keep_up (void *shipper)
     (void) backup_shipper_tend (shipper);
 }
 
-bool backup_shipper_finish (backup_shipper_t *self)
+int backup_shipper_finish (backup_shipper_t *self, backup_why_t *why)
 {
-    backup_why_t why = {"a new backup is needed"};
-    const bool is_shipped = s_can_ship (self) && s_round (self, &why) == 0;
-    if (!is_shipped && *self->base) {
-        dt_log_warn (self->options->env, BACKUP_LOG_PART,
-                     "the last writes before this stop may be missing from backup-dir: %s",
-                     why.text);
+    if (!*self->base || self->needs_base) {
+        return backup_why (why, DT_ERR_GAP, "a new backup is needed");
     }
-    return is_shipped;
+    int rc = s_round (self, why);
+    // A round that finds a group removed leaves the rest to the next.
+    for (int again = 0; rc == DT_ERR_AGAIN && again < QUIET_FAILURES; again++) {
+        rc = s_round (self, why);
+    }
+    self->needs_base |= rc == DT_ERR_GAP;
+    return self->needs_base ? DT_ERR_GAP : rc;
 }
 
 void backup_shipper_follow (backup_shipper_t *self)

@@ -52,8 +52,8 @@ int64_t backup_shipper_tend (backup_shipper_t *self);
 // The same for backup_upload_t. The context is the shipper.
 void backup_shipper_keep_up (void *shipper);
 
-// Do a last round, and warn if that fails. Returns whether the log has all writes.
-bool backup_shipper_finish (backup_shipper_t *self);
+// Do a last round, after which the log has all writes. DT_ERR_GAP: only a new backup can have them.
+int backup_shipper_finish (backup_shipper_t *self, backup_why_t *why);
 
 // Whether a backup should be taken now, because the log has a gap.
 bool backup_shipper_wants_base (const backup_shipper_t *self);
