@@ -211,6 +211,26 @@ def row_test(way):
 globals().update({f"test_{way.__name__}": row_test(way) for way in TABLE})
 
 
+# --- the markers of a restore into a running cluster --------------------------------------------------
+
+
+def test_a_removed_directory_comes_back_with_its_markers(workspace):
+    story = story_of_one_node(workspace)
+    inner, brief = ({**PAYMENT, "once": f"shop/once/{name}"} for name in ("inner", "brief"))
+    story.api()(200, "POST transaction", inner)
+    story.api()(200, "POST transaction", {**brief, "once_ttl_ms": 1500})
+    story.do("backup", "save", story.folder / "monday")
+    until(lambda: story.do("get", "shop.once.brief", code=None).code == 3, "it has expired")
+    story.do("rm", "-r", "--yes", "shop")
+    for _ in range(2):
+        story.do("backup", "restore", story.folder / "monday", "shop", "--yes")
+        check(story.api()(200, "POST transaction", inner)["repeated"], "it is a repetition")
+        check_equal(story.do("get", "shop.paid").text, "2")
+    story.do("get", "shop.once.brief", code=3)
+    story.do("backup", "restore", story.folder / "monday", "shop", "--to", "copy")
+    story.do("get", "copy.once.inner", code=3)
+
+
 # --- what only restores of a cluster have ---------------------------------------------------------------
 
 

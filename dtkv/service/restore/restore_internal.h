@@ -29,6 +29,13 @@ static inline dt_bytes_t restore_bytes (const dt_buffer_t *buffer)
     return dt_bytes (buffer->data, buffer->bytes);
 }
 
+// Whether the subtree goes to another path than it had.
+static inline bool restore_is_copy (const restore_t *self)
+{
+    return dtkv_bytes_compare (self->from.data, self->from.bytes, self->to.data, self->to.bytes) !=
+           0;
+}
+
 // Append a path and a name below it. Either may be empty.
 void restore_join (dt_buffer_t *out, dt_bytes_t path, dt_bytes_t name);
 

@@ -5,6 +5,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_piece.h"
 #include "dtkv/client/calls/client_list.h"
+#include "dtkv/client/dt_client_lock.h"
 #include "dtkv/service/restore/restore_internal.h"
 #include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_types.h"
@@ -107,6 +108,7 @@ int restore_keys_add (restore_t *self, const restore_piece_t *piece, const dtkv_
     dt_buffer_append (&part->path, piece->to.data, piece->to.bytes);
     restore_plan_init (&part->plan, top, piece->from.bytes == 0 || piece->to.bytes == 0,
                        self->keeps_new);
+    part->plan.markers_ms = restore_is_copy (self) ? 0 : service_wall_ms ();
     int rc = s_compare (self, part);
     rc = rc ? rc : restore_rules_plan (self, part);
     rc = rc ? rc : restore_types_plan (self, part, piece);
@@ -202,6 +204,8 @@ static void s_add (dt_txn_t *txn, const s_action_t *action, dt_bytes_t path)
         dt_txn_remove (txn, path, 0);
     } else if (step->directory) {
         dt_txn_mkdir (txn, path, parents);
+    } else if (step->ttl_ms) {
+        dt_txn_put_temp (txn, path, step->value, step->ttl_ms, parents);
     } else {
         dt_txn_put (txn, path, step->value, parents);
     }

@@ -2,9 +2,12 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_temporary.h"
 #include "dtkv/service/tree/document_etcd_users.h"
+#include "dtkv/service/txn_marker.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_quota.h"
@@ -35,13 +38,27 @@ static bool s_is_own (const restore_plan_t *self, const uint8_t *path, size_t by
 
 // --- the backup ----------------------------------------------------------------------------------
 
+// The time that the node read last would still have to live, if it is a marker that may come back; or 0.
+static uint64_t s_marker_ttl_ms (const restore_plan_t *self)
+{
+    const dtkv_node_t *node = self->wanted;
+    if (self->markers_ms == 0 || node == self->top || dtkv_node_is_directory (node) ||
+        !(node->flags & DTKV_NODE_TEMPORARY) ||
+        !txn_marker_is_value (dt_bytes (dtkv_node_value (node), node->value_bytes))) {
+        return 0;
+    }
+    const uint64_t ttl_ms = dtkv_node_temporary (node)->lifetime.ttl_ms;
+    const uint64_t age_ms = self->markers_ms - MIN (self->markers_ms, node->modify_ms);
+    return age_ms < ttl_ms ? MAX (ttl_ms - age_ms, TXN_MARKER_TTL_MS_MIN) : 0;
+}
+
 static bool s_is_left_out (restore_plan_t *self)
 {
     const dt_buffer_t *path = &self->wanted_path;
     if (s_is_in (&self->out, self->has_out, path->data, path->bytes)) {
         return true;
     }
-    const uint32_t flags = self->wanted->flags;
+    const uint32_t flags = s_marker_ttl_ms (self) ? 0 : self->wanted->flags;
     self->locks += (flags & DTKV_NODE_LOCK) != 0;
     self->temporary += (flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == DTKV_NODE_TEMPORARY;
     self->mounts += (flags & DTKV_NODE_MOUNT) != 0;
@@ -104,6 +121,7 @@ static restore_step_t *s_bring (restore_plan_t *self, restore_kind_t kind)
     step->directory = dtkv_node_is_directory (node);
     if (!step->directory) {
         step->value = dt_bytes (dtkv_node_value (node), node->value_bytes);
+        step->ttl_ms = s_marker_ttl_ms (self);
     }
     return step;
 }
@@ -237,6 +255,10 @@ void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *
            (order = dtkv_path_compare (self->wanted_path.data, self->wanted_path.bytes, path.data,
                                        path.bytes)) < 0) {
         s_bring_missing (self);
+    }
+    if (self->wanted && order == 0 && s_marker_ttl_ms (self)) {
+        s_next (self); // A marker takes the place of nothing.
+        order = 1;
     }
     const bool both = self->wanted && order == 0;
     const bool is_directory = node->flags & DT_NODE_DIRECTORY;

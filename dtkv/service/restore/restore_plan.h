@@ -7,6 +7,7 @@
 // What lives only for a while is not brought back: who held a lock does not hold it any more. Nor is
 // it taken away, with the directories it stands in; mount points are left as they are, too, and
 // so is everything at a path that was a mount point when the backup was taken.
+// The exception is a marker of `once` that was removed before its time, because its write comes back too.
 // Topics and their consumers are neither brought back nor taken away (restore_topics.c does that).
 
 #ifndef RESTORE_PLAN_H
@@ -35,6 +36,7 @@ typedef struct {
     size_t path_bytes;
     uint64_t index;   // at which what is there was changed last; 0: nothing is
     dt_bytes_t value; // in the backup
+    uint64_t ttl_ms;  // If not 0, it is a marker.
     size_t old_bytes; // Of the value that is there.
     uint8_t *owned;   // That value of a `%types` key, until an edit replaces it.
 } restore_step_t;
@@ -54,6 +56,7 @@ typedef struct {
     const dtkv_node_t *top; // borrowed: of the backup
     bool whole;             // it is the whole tree: rules and quotas are left alone
     bool keeps;             // what is not in the backup stays
+    uint64_t markers_ms;    // Set it to the wall time, and missing markers come back.
     dtkv_walk_t walk;
     const dtkv_node_t *wanted; // of the backup, read last; NULL: there is no more
     dt_buffer_t wanted_path;
