@@ -231,6 +231,19 @@ def test_a_removed_directory_comes_back_with_its_markers(workspace):
     story.do("get", "copy.once.inner", code=3)
 
 
+def test_a_copy_voids_markers_only_if_it_overwrites_something(workspace):
+    story = story_of_one_node(workspace)
+    story.do("backup", "save", story.folder / "monday")
+    story.api()(200, "POST transaction", PAYMENT)
+    restore = ("backup", "restore", story.folder / "monday", "shop", "--to", "copy", "--yes")
+    story.do(*restore)
+    check(story.api()(200, "POST transaction", PAYMENT)["repeated"], "it is a repetition")
+    in_copy = {"once": "once/copy/1", "then": [{"do": "increment", "path": "copy/paid"}]}
+    story.api()(200, "POST transaction", in_copy)
+    story.do(*restore)
+    story.api()(409, "POST transaction", in_copy)
+
+
 # --- what only restores of a cluster have ---------------------------------------------------------------
 
 

@@ -79,7 +79,9 @@ static int s_void_beside (restore_t *self, size_t parent_bytes, size_t name_byte
 
 int restore_markers_void (restore_t *self)
 {
-    if (self->created + self->set + self->removed + self->replaced == 0) {
+    // A key that is created takes back a removal, unless it is a copy.
+    if (self->set + self->removed + self->replaced == self->implied &&
+        (self->created == 0 || restore_is_copy (self))) {
         return 0;
     }
     bool is_whole = false;
