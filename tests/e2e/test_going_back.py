@@ -257,6 +257,22 @@ def test_a_lone_backup_says_that_it_cannot_know_of_revocations(workspace):
     story.do("--key", story.key, "get", "shop.paid")
 
 
+def test_a_later_backup_that_is_encrypted_needs_its_key(workspace):
+    story, key = story_of_one_node(workspace), Path(workspace.path, "backup.key")
+    story.do("key", "new", key)
+    story.do("backup", "save", story.folder / "monday")
+    story.go_on()
+    story.do("backup", "save", story.folder / "tuesday", "--encrypt-to", key)
+    other = ("--data-dir", f"{workspace.path}/other", "--cluster-id", "1")
+    said = lib.run(
+        [workspace.program("dtd"), "--restore", story.folder / "monday", *other], code=1
+    ).err
+    check("tuesday may show" in said and "--decrypt-with" in said, said)
+    said = story.restore(story.folder / "monday", "--decrypt-with", str(key))
+    check("not used" not in said, said)
+    key_stays_revoked(story)
+
+
 def etcd_users(name):
     """A table of users that enables authentication."""
     return b"\x08\x01\x10\x05\x1a\x20" + b"k" * 32 + b"\x22\x03\x0a\x01" + name

@@ -268,7 +268,7 @@ int dtd_backup_restore (const node_config_t *config, const char *backup, bool sa
         return node_restore (config, backup, salvage, env);
     }
     const backup_reader_options_t options = {
-        .directory = backup, .key_file = config->restore_key_file, .env = env};
+        .directory = backup, .key_file = config->restore_key_file, .env = env, .shares_key = true};
     backup_until_t until;
     int rc = backup_until_open (&until, &options, config->restore_until_ms);
     if (rc == 0 && until.left_out != 0 && !config->restores_named_only) {

@@ -176,7 +176,7 @@ int node_backup_manifest_open (const node_config_t *config, const char *path, bo
         return 0;
     }
     const backup_reader_options_t options = {
-        .directory = path, .key_file = config->restore_key_file, .env = env};
+        .directory = path, .key_file = config->restore_key_file, .env = env, .shares_key = true};
     backup_reader_t *reader = NULL;
     int rc = backup_reader_open (&options, &reader);
     rc = rc ? rc : backup_reader_require_key (reader);

@@ -197,6 +197,9 @@ static int s_raise_index (restore_t *self)
     if (dtkv_machine_is (backup->machine)) {
         s_revoke (self);
     }
+    if (self->forward.later.lacks_key) {
+        return DT_ERR_PERMISSION;
+    }
     dt_entry_t entry = {
         .type = DT_ENTRY_NOOP,
         .index = backup->index,

@@ -233,7 +233,7 @@ static int s_replay (const backup_later_t *self, const char *path, uint32_t id, 
     return rc;
 }
 
-uint64_t backup_later_visit (const backup_later_t *self, uint32_t group, backup_visit_fn *visit,
+uint64_t backup_later_visit (backup_later_t *self, uint32_t group, backup_visit_fn *visit,
                              void *context)
 {
     s_search_t search = {backup_manifest_group (self->restored, group),
@@ -247,10 +247,17 @@ uint64_t backup_later_visit (const backup_later_t *self, uint32_t group, backup_
         qsort (list, count, sizeof *list, s_compare_candidates);
     }
     s_visit_t tried = {.visit = visit, .context = context};
-    for (size_t i = 0; i < count && tried.wall_ms == 0; i++) {
+    for (size_t i = 0; i < count && tried.wall_ms == 0 && !self->lacks_key; i++) {
         tried.least_index = list[i].revival > search.restored->revival ? 0 : search.restored->index;
         const int rc = s_replay (self, list[i].path, group, &tried);
-        if (rc != 0) {
+        if (rc == DT_ERR_PERMISSION) {
+            self->lacks_key = true;
+            dt_log_error (self->env, BACKUP_LOG_PART,
+                          "the later backup %s may show that keys have been revoked, but it cannot "
+                          "be decrypted. Give its key with --decrypt-with FILE. To do without the "
+                          "revocations, move the later backups to another directory",
+                          list[i].path);
+        } else if (rc != 0) {
             dt_log_warn (self->env, BACKUP_LOG_PART,
                          "%s or its log may have later revocations, but group %" PRIu32
                          " cannot be read from there to its end: %s",

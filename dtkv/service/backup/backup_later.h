@@ -1,7 +1,7 @@
 // backup_later - what the backups and logs beside a backup know about the time after it.
 //
-// Those are the other backups in the same directory that belong to the same user. They may be damaged,
-// foreign or encrypted to other keys, so nothing here fails.
+// Those are the other backups in the same directory that belong to the same user. They may be damaged or
+// foreign, which is no failure.
 
 #ifndef BACKUP_LATER_H
 #define BACKUP_LATER_H
@@ -16,7 +16,8 @@ typedef struct {
     const dt_env_t *env;
 
     backup_manifest_t
-        highest; // Owned. Of the later backup whose restore gives the highest indexes.
+        highest;    // Owned. Of the later backup whose restore gives the highest indexes.
+    bool lacks_key; // A later state could not be decrypted, as an error in the log has said.
 } backup_later_t;
 
 void backup_later_open (backup_later_t *self);
@@ -24,7 +25,7 @@ void backup_later_close (backup_later_t *self);
 
 // Call `visit` with the latest state of a group, if any is later than the restored one. Returns the wall
 // time up to which the group's writes are known. What cannot be read causes a warning.
-uint64_t backup_later_visit (const backup_later_t *self, uint32_t group, backup_visit_fn *visit,
+uint64_t backup_later_visit (backup_later_t *self, uint32_t group, backup_visit_fn *visit,
                              void *context);
 
 // By how much more than usual a restore has to raise a group's index, because the cluster of a later backup

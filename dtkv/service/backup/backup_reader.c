@@ -361,7 +361,7 @@ int backup_reader_open (const backup_reader_options_t *options, backup_reader_t 
     int rc = options->file ? s_open_snapshot (self) : s_open_directory (self);
     if (rc == 0 && options->key_file && backup_reader_is_locked (self)) {
         rc = s_unlock (self);
-    } else if (rc == 0 && options->key_file) {
+    } else if (rc == 0 && options->key_file && !options->shares_key) {
         dt_log_warn (options->env, BACKUP_LOG_PART,
                      "the backup in %s is not encrypted, so the key is not used", self->dir.path);
     }

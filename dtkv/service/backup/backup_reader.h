@@ -23,6 +23,7 @@ typedef struct {
     const char *key_file;          // Has the secret key of a recipient. May be NULL.
     const dt_env_t *env;           // Borrowed for the life of the reader.
     bool (*is_interrupted) (void); // Asked while files are read. May be NULL.
+    bool shares_key; // The key is for other backups too, so this one need not be encrypted.
 } backup_reader_options_t;
 
 // DT_ERR_NOT_FOUND: there is no backup. DT_ERR_PERMISSION: the key file does not open the backup.
