@@ -85,7 +85,8 @@
     X (COMPACTED, 39, "the index is older than the retained history", ERROR, 410, COMPACTED,       \
        NEVER,                                                                                      \
        "the node settings history-bytes-max and history-bytes-total limit how much history is "    \
-       "kept, and a moved subtree does not bring its history along")                               \
+       "kept, and so do past-age and the time of your grant; a moved subtree does not bring its "  \
+       "history along")                                                                            \
     X (WATCH_UNKNOWN, 40, "no such watch or stream", ERROR, 500, REFUSED, NEVER, "")               \
     X (TOO_MANY_WATCHES, 41, "too many watches", LIMIT, 503, TOO_MANY_WATCHES, NEVER,              \
        "close some watches, or raise the limit with dtctl limit set or in the node's settings; "   \

@@ -45,6 +45,7 @@ static void s_merge_grants (dtkv_principal_t *who)
     for (uint32_t i = 1; i < who->grants_count; i++) {
         if (s_compare_grants (last, &who->grants[i]) == 0) {
             last->rights |= who->grants[i].rights;
+            last->readers += who->grants[i].readers;
         } else {
             *++last = who->grants[i];
         }
@@ -136,7 +137,8 @@ static void s_read_lines (dtkv_access_rule_t *self, const dtkv_rule_reading_t *r
     while (dtkv_access_text_next (&text, reading->limits, &line)) {
         raft_pacer_charge (reading->pacer, DTKV_COST_NODE_NS + line.text.bytes);
         if (line.kind == DTKV_ACCESS_GRANT) {
-            const dtkv_grant_t grant = {line.text.data, (uint32_t) line.text.bytes, line.rights, 0};
+            const dtkv_grant_t grant = {line.text.data, (uint32_t) line.text.bytes, line.rights,
+                                        (line.rights & PROTOCOL_RIGHT_LIST) != 0, 0};
             dt_buffer_append (&grants, &grant, sizeof grant);
         } else if (line.kind == DTKV_ACCESS_ROLE) {
             const dtkv_role_name_t role = {dtkv_rule_hash (DTKV_RULE_ROLE, line.text), line.text,

@@ -37,8 +37,9 @@ typedef struct {
 typedef struct {
     const uint8_t *path; // The subtree.
     uint32_t path_bytes;
-    uint32_t rights;   // protocol_right_t
-    uint64_t since_ms; // See dtkv_access_since.h.
+    uint32_t rights : 16;  // protocol_right_t
+    uint32_t readers : 16; // How many lines give at least `list` here.
+    uint64_t since_ms;     // See dtkv_access_since.h.
 } dtkv_grant_t;
 
 typedef struct {

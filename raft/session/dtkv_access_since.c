@@ -6,17 +6,24 @@
 #include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/protocol_operation.h"
 
-// By the own grants of a principal or a role.
-static uint64_t s_own_since (const dtkv_principal_t *who, uint32_t right, msgpack_slice_t path)
+// Whether a grant has shown the whole past, and a later rule lacks one of the lines that made it.
+static bool s_is_taken_back (const dtkv_grant_t *grant, const dtkv_principal_t *later)
+{
+    const dtkv_grant_t *left = dtkv_access_rule_grant (later, grant->path, grant->path_bytes);
+    return grant->since_ms == 0 && (!left || left->readers < grant->readers);
+}
+
+// By the own grants of a principal or a role, as far as they pass their times on to a later rule, or to NULL.
+static uint64_t s_own_since (const dtkv_principal_t *who, uint32_t right, msgpack_slice_t path,
+                             const dtkv_principal_t *later)
 {
     uint64_t since_ms = UINT64_MAX;
     for (size_t top = 0; top <= path.bytes; top++) {
         const dtkv_grant_t *grant = top == 0 || top == path.bytes || path.data[top] == '.'
                                         ? dtkv_access_rule_grant (who, path.data, top)
                                         : nullptr;
-        if (grant && (grant->rights & right)) {
-            since_ms =
-                grant->rights & PROTOCOL_RIGHT_ADMIN ? 0 : dtkv_least (since_ms, grant->since_ms);
+        if (grant && (grant->rights & right) && !(later && s_is_taken_back (grant, later))) {
+            since_ms = dtkv_least (since_ms, grant->since_ms);
         }
     }
     return since_ms;
@@ -37,9 +44,10 @@ uint64_t dtkv_access_since (const dtkv_access_t *self, const dtkv_principal_t *w
     const uint32_t right = dtkv_access_may (self, who, PROTOCOL_RIGHT_READ, path.data, path.bytes)
                                ? PROTOCOL_RIGHT_READ
                                : PROTOCOL_RIGHT_LIST;
-    uint64_t since_ms = s_own_since (who, right, path);
+    uint64_t since_ms = s_own_since (who, right, path, nullptr);
     for (uint32_t i = 0; i < who->roles_count; i++) {
-        const uint64_t role_ms = s_own_since (&s_role (self, who->roles[i].name)->who, right, path);
+        const uint64_t role_ms =
+            s_own_since (&s_role (self, who->roles[i].name)->who, right, path, nullptr);
         since_ms = dtkv_least (since_ms, dtkv_most (role_ms, who->roles[i].since_ms));
     }
     return since_ms;
@@ -104,12 +112,12 @@ static void s_collect (const dtkv_access_t *self, const dtkv_access_rule_t *afte
     const dtkv_access_rule_t *before = dtkv_access_find (self, &after->written);
     for (uint32_t i = 0; i < after->who.grants_count; i++) {
         const dtkv_grant_t *grant = &after->who.grants[i];
-        if ((grant->rights & PROTOCOL_RIGHT_LIST) && !(grant->rights & PROTOCOL_RIGHT_ADMIN)) {
+        if (grant->rights & PROTOCOL_RIGHT_LIST) {
             const uint32_t right =
                 grant->rights & PROTOCOL_RIGHT_READ ? PROTOCOL_RIGHT_READ : PROTOCOL_RIGHT_LIST;
             const msgpack_slice_t path = {grant->path, grant->path_bytes};
             const uint64_t former_ms =
-                before ? s_own_since (&before->who, right, path) : UINT64_MAX;
+                before ? s_own_since (&before->who, right, path, &after->who) : UINT64_MAX;
             const s_timed_t line = {dtkv_access_verb (right), path,
                                     dtkv_least (grant->since_ms, former_ms), former_ms};
             dt_buffer_append (lines, &line, sizeof line);

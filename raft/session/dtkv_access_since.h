@@ -19,7 +19,7 @@ uint64_t dtkv_access_since (const dtkv_access_t *self, const dtkv_principal_t *w
                             msgpack_slice_t path);
 
 // Append the text that a principal or a role gets if it is written at this time. A permission that the rule
-// has given so far keeps its time.
+// has given so far keeps its time, but a revocation takes the whole past away from what remains at its path.
 void dtkv_access_stamp (const dtkv_access_t *self, const dtkv_rule_t *written,
                         const dtkv_rule_reading_t *reading, uint64_t now_ms, dt_buffer_t *out);
 

@@ -132,6 +132,16 @@ START_TEST (a_permission_keeps_its_time_until_it_is_revoked)
 }
 END_TEST
 
+START_TEST (the_whole_past_ends_with_the_permission_that_has_shown_it)
+{
+    s_grant ("all vault");
+    s_grant (_i ? "all vault\nadmin vault" : "all vault\nread vault\nsince 0 read vault");
+    ck_assert_int_eq (s_ways_to ("hunter2", s_secret), ALL_WAYS);
+    s_grant ("all vault");
+    ck_assert_int_eq (s_ways_to ("hunter2", s_secret), 0);
+}
+END_TEST
+
 START_TEST (a_principal_with_an_old_name_starts_anew)
 {
     s_grant ("read vault\nsince 0");
@@ -163,6 +173,7 @@ int main (void)
     tcase_add_loop_test (tcase, only_an_explicit_grant_reaches_further_back, 0,
                          sizeof GRANTS / sizeof *GRANTS);
     tcase_add_test (tcase, a_permission_keeps_its_time_until_it_is_revoked);
+    tcase_add_loop_test (tcase, the_whole_past_ends_with_the_permission_that_has_shown_it, 0, 2);
     tcase_add_test (tcase, a_principal_with_an_old_name_starts_anew);
     tcase_add_test (tcase, a_permission_from_before_the_level_has_no_limit);
     suite_add_tcase (suite, tcase);

@@ -234,6 +234,9 @@ static void s_compare_at (const char *team, uint64_t mark)
     char body[100];
     (void) snprintf (body, sizeof body, "['%s' %" PRIu64 "]", team, mark);
     s_compare (PROTOCOL_DIFF, body);
+    (void) snprintf (body, sizeof body, "['%s' %" PRIu64 " 0 %d]", team, mark,
+                     PROTOCOL_FLAG_PREVIOUS | PROTOCOL_FLAG_NO_VALUES); // The renames.
+    s_compare (PROTOCOL_DIFF, body);
     (void) snprintf (body, sizeof body, "['%s.a' %" PRIu64 "]", team, mark);
     s_compare (PROTOCOL_GET_AT, body);
     (void) snprintf (body, sizeof body, "['%s' nil nil 0 0 0 %" PRIu64 "]", team, mark);

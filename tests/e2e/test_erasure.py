@@ -162,6 +162,12 @@ def test_kept_versions_are_masked_and_erased_under_all_names(workspace: Workspac
         node.ctl("forget", "--versions", names[-number], "--hide-only")
         for read in reads:
             check(secret not in node.ctl(*read.split(), "--reveal").text, (names, read))
+    for line in f"put old.lost {SECRET}", "mv old.lost x", "mv x y", "snapshot take":
+        node.ctl(*line.split())
+    node.restart()
+    said = node.ctl("forget", "--versions", "y", "--hide-only").err
+    check_equal(said.count("keeps versions of a key that was renamed"), 1, said)
+    check("old.lost keeps" in said, said)
 
 
 def test_a_misspelt_path_erases_nothing(workspace: Workspace) -> None:

@@ -164,6 +164,22 @@ def test_a_secret_that_has_left_a_directory_is_masked_in_its_versions(workspace:
         ran = node.ctl(*line.split())
         check(SECRET not in ran.text + ran.err and "(secret)" in ran.text, ran)
     check("db1" in node.ctl("log", "app").text, "a key that is no secret is shown")
+    for line in "put app.a 1", "mv app.a app.b", "mv app.b app.a", "mv app.a app.c", "rm app.c":
+        node.ctl(*line.split())
+    check("secret" not in node.ctl("log", "app.a").text, "nor is one that has come back and gone")
+
+
+def test_masking_and_erasure_follow_a_rename_in_the_past_of_a_team(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    key = add_team(guarded, "shop")
+    index = write(guarded, f"put teams.shop.old {SECRET}", key)
+    guarded.ask(key, "mv", "teams.shop.old", "teams.shop.pw")
+    guarded.ask(key, "put", "--secret", "teams.shop.pw", "fresh")
+    for line in f"diff teams.shop {index}", f"log teams.shop --since {index}":
+        shown = guarded.ask(key, *line.split()).text
+        check(SECRET not in shown and "teams.shop.old" in shown, shown)
+    guarded.admin("forget", "--versions", "teams.shop.pw", "--hide-only")
+    guarded.ask(key, "get", "teams.shop.old", "--at", index, code=1)
 
 
 if __name__ == "__main__":

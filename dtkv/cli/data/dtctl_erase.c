@@ -263,17 +263,24 @@ static void s_report (const s_erasure_t *self)
 static int s_erase (s_erasure_t *self)
 {
     dtctl_caller_t caller = dtctl_caller (self->ctl);
-    json_t *names = nullptr;
+    document_names_t names = {};
     const bool knows_names =
         self->path.bytes == 0 || document_names_find (&caller.base, self->path, &names);
     int rc = s_erase_all_versions (self);
     if (rc == 0) {
-        const int names_rc = s_erase_other_names (self, names);
+        const int names_rc = s_erase_other_names (self, names.others);
         // A second attempt needs the past to find the names that are left.
         rc = names_rc && !self->only_hides ? names_rc : s_erase_in_groups (self);
         rc = rc ? rc : names_rc;
     }
-    json_decref (names);
+    for (void *at = json_object_iter (names.lost); at && rc == 0;
+         at = json_object_iter_next (names.lost, at)) {
+        service_note_at (&caller.base, document_map_name (at),
+                         "keeps versions of a key that was renamed, and whose last name is not "
+                         "known; if that is this key, run the command for that path too");
+    }
+    json_decref (names.others);
+    json_decref (names.lost);
     if (rc == 0 && !knows_names) {
         dtctl_complain ("note: the path may have had other names, which the nodes cannot tell or "
                         "you may not read; run the command for those too");

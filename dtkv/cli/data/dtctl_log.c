@@ -219,7 +219,7 @@ static bool s_print (void *user, const dt_version_t *version, document_retype_t 
 }
 
 // The command can be pasted into a shell, whatever bytes the path has.
-static void s_print_undo (dtctl_output_t *out, dt_bytes_t path, uint64_t index, const char *flag)
+static void s_print_undo (dtctl_output_t *out, dt_bytes_t path, uint64_t index, bool undoes)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
     dt_buffer_t escaped = {0};
@@ -227,9 +227,9 @@ static void s_print_undo (dtctl_output_t *out, dt_bytes_t path, uint64_t index, 
     dt_buffer_append (&escaped, "", 1);
     const char *text = (const char *) escaped.data;
     const char *quote = text[strspn (text, plain)] ? "'" : "";
-    dtctl_output_simple (out, "    dtctl revert %s%s%s%s%s%s %" PRIu64 "\n", flag,
-                         *text == '-' ? "-- " : "", strchr (text, '\\') ? "$" : "", quote, text,
-                         quote, index);
+    dtctl_output_simple (out, "    %s %s%s%s%s%s %" PRIu64 "\n",
+                         undoes ? "dtctl revert --undo" : "dtctl revert", *text == '-' ? "-- " : "",
+                         strchr (text, '\\') ? "$" : "", quote, text, quote, index);
     dt_buffer_deinit (&escaped);
 }
 
@@ -243,7 +243,7 @@ static bool s_print_removal (void *user, const document_removal_t *removal)
                          removal->has_mounts ? " and what was mounted there" : "",
                          removal->has_changed ? ", and keep the later writes at this path" : "");
     const bool undoes = removal->has_changed;
-    s_print_undo (out, path, removal->index - !undoes, undoes ? "--undo " : "");
+    s_print_undo (out, path, removal->index - !undoes, undoes);
     dtctl_output_begin (out);
     dtctl_output_number (out, "index", removal->index);
     dtctl_output_bytes (out, "path", path.data, path.bytes);

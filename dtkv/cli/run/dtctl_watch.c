@@ -275,11 +275,11 @@ static int s_fail_gap (const s_run_t *self, const dt_watch_event_t *event)
         dt_buffer_printf (&why, "it is from before a restore, a revival or raise-index, or belongs "
                                 "to another group");
     } else if (event->oldest_index == 0) {
-        dt_buffer_printf (&why, "the nodes no longer have all changes since then (see history-bytes-max)");
+        dt_buffer_printf (&why, "the nodes no longer have all changes since then (see history-bytes-max and past-age), or your permission is newer");
     } else {
         dt_buffer_printf (&why,
                           "the nodes only have the history after index %" PRIu64
-                          " (see history-bytes-max), or the path has changed groups since",
+                          " (see history-bytes-max and past-age), your permission is newer, or the path has changed groups since",
                           event->oldest_index);
     }
     dtctl_complain ("cannot resume from index %" PRIu64

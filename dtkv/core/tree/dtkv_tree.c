@@ -723,8 +723,8 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
                      const dtkv_path_t *from, dtkv_directory_t *parent, const dtkv_path_t *to)
 {
     dtkv_directory_t *before = node->parent;
+    dtkv_recording_note_rename (self, change->index, from, to); // The notice makes a team's events.
     s_notify (self, DTKV_TREE_REMOVING, change, node, from);
-    dtkv_recording_note_rename (self, change->index, from, to);
     if (dtkv_recording_admit_subtree (self, node, from)) {
         dtkv_tree_record_gone (self, change, node, from->data, from->bytes);
     }

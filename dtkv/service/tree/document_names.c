@@ -76,9 +76,10 @@ int document_names_each_kept (service_caller_t *caller, dt_bytes_t top, document
 static void s_add_rename (void *renames, const document_rename_t *rename)
 {
     json_array_append_new (
-        renames, json_pack ("[o, o]", json_stringn_nocheck (rename->from.data, rename->from.bytes),
-                            json_stringn_nocheck (rename->to.bytes ? rename->to.data : "",
-                                                  rename->to.bytes)));
+        renames,
+        json_pack ("[o, o, b]", json_stringn_nocheck (rename->from.data, rename->from.bytes),
+                   json_stringn_nocheck (rename->to.bytes ? rename->to.data : "", rename->to.bytes),
+                   rename->is_there));
 }
 
 static void s_take_renames (void *renames, const dt_result_t *reply)
@@ -200,16 +201,50 @@ static bool s_follow (const json_t *renames, size_t end, dt_bytes_t path, json_t
     return is_whole;
 }
 
-bool document_names_find (service_caller_t *caller, dt_bytes_t path, json_t **names)
+// Whether the path is gone, and no kept versions would show where to.
+static bool s_has_vanished (service_caller_t *caller, dt_bytes_t path)
 {
+    const dt_call_options_t options = caller->options (caller, 0);
+    return dt_client_get (caller->client, path, &options, nullptr) == DT_NOT_FOUND &&
+           dt_client_versions_log (caller->client, path, (dt_versions_cursor_t){}, &options,
+                                   nullptr) == DT_NOT_FOUND;
+}
+
+// The renames from `first` on are those of kept versions, which outlast the knowledge of later ones.
+static void s_find_lost (service_caller_t *caller, const json_t *renames, size_t first,
+                         document_names_t *self)
+{
+    enum { LOOKUPS_MAX = 100 };
+    json_t *sources = nullptr;
+    for (size_t i = 0; i < json_array_size (renames); i++) {
+        document_map_set (&sources, s_name (json_array_get (renames, i), 0), json_true ());
+    }
+    for (size_t i = first, lookups = 0; i < json_array_size (renames); i++) {
+        const json_t *rename = json_array_get (renames, i);
+        const dt_bytes_t from = s_name (rename, 0), to = s_name (rename, 1);
+        if (to.bytes > 0 && json_is_false (json_array_get (rename, 2)) &&
+            !s_is_covered (sources, to) && !s_is_covered (self->others, from) &&
+            lookups++ < LOOKUPS_MAX && s_has_vanished (caller, to)) {
+            document_map_set (&self->lost, from, json_true ());
+        }
+    }
+    json_decref (sources);
+}
+
+bool document_names_find (service_caller_t *caller, dt_bytes_t path, document_names_t *found)
+{
+    json_t **names = &found->others;
     const dt_bytes_t top = s_readable_top (caller, path);
     json_t *renames = json_array (), *later = nullptr;
     bool is_whole = s_list_renames (caller, top, 1, renames) == DT_SUCCESS;
     is_whole &= s_list_team_renames (caller, path, renames) == DT_SUCCESS;
+    const size_t first_kept = json_array_size (renames);
     is_whole &= document_names_each_kept (caller, top, s_add_rename, renames) == DT_SUCCESS;
     is_whole &= s_follow (renames, 1, path, names);
     is_whole &= s_follow (renames, 0, path, &later);
     (void) json_object_update (*names, later);
+    s_find_lost (caller, renames, first_kept, found);
+    (void) json_object_deln (found->lost, path.data, path.bytes);
     json_decref (later);
     json_decref (renames);
     return is_whole;

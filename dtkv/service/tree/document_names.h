@@ -20,8 +20,13 @@ typedef void (document_rename_fn) (void *user, const document_rename_t *rename);
 int document_names_each_kept (service_caller_t *caller, dt_bytes_t top, document_rename_fn *each,
                               void *user);
 
-// Fill a map, which the caller frees, with the paths from which keys came to this one or below it, and those
-// to which they went. False if there may be others, which the nodes cannot tell. This reports nothing.
-bool document_names_find (service_caller_t *caller, dt_bytes_t path, json_t **names);
+// Two maps of paths, which the caller frees. Both begin as NULL.
+typedef struct {
+    json_t *others; // From which keys came to a path or below it, and to which they went.
+    json_t *lost;   // Whose keys have left kept versions and then vanished, perhaps to that path.
+} document_names_t;
+
+// False if there may be other names, which the nodes cannot tell. This reports nothing.
+bool document_names_find (service_caller_t *caller, dt_bytes_t path, document_names_t *found);
 
 #endif // DOCUMENT_NAMES_H

@@ -293,6 +293,7 @@ static int s_choose_plain (s_choice_t *self, uint64_t *index, uint64_t *end)
         dt_result_reason (self->result) == DT_REASON_FOREIGN_INDEX) {
         return 0;
     }
+    const bool has_reason = dt_result_reason (self->result) == DT_REASON_BEFORE_PAST;
     const int kept = s_probe_versions (self, (dt_versions_diff_t){.index = *index});
     if (kept == DT_SUCCESS && *end == 0) { // Versions are compared only with the present.
         return 0;
@@ -304,7 +305,7 @@ static int s_choose_plain (s_choice_t *self, uint64_t *index, uint64_t *end)
         *end = *end ? client_past_mark (*end) : 0;
     } else if (reason == DT_REASON_REPLAYING) {
         return self->caller->fail (self->caller, self->path, code, self->result);
-    } else if (reason == DT_REASON_BEFORE_PAST && kept == DT_NOT_FOUND) {
+    } else if (reason == DT_REASON_BEFORE_PAST && kept == DT_NOT_FOUND && !has_reason) {
         service_note (self->caller, "%.*s", (int) self->result->message.bytes,
                       (const char *) self->result->message.data);
     }

@@ -600,7 +600,7 @@ static void s_note_unseen_removal (document_secrets_t *self, dt_bytes_t path)
     }
 }
 
-static bool s_is_kept (const document_secrets_t *self)
+bool document_secrets_is_kept (const document_secrets_t *self)
 {
     return self->scouts[json_object_size (self->scouted) - 1].is_kept;
 }
@@ -609,7 +609,7 @@ static bool s_is_kept (const document_secrets_t *self)
 void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, bool is_gone)
 {
     if (!self->scouts || document_is_types (path) || protocol_past_is_marked (self->since) ||
-        (s_is_kept (self) && (!is_gone || document_map_get (self->removed, path)))) {
+        (document_secrets_is_kept (self) && (!is_gone || document_map_get (self->removed, path)))) {
         return;
     }
     enum { DIRECTORIES_MAX = 1000 };
@@ -617,7 +617,7 @@ void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, boo
         json_object_size (self->watched) < DIRECTORIES_MAX) {
         document_map_set (&self->watched, s_parent (path), json_true ());
         const s_found_t found = s_find (self->lookup.caller, s_parent (path));
-        if (self->is_divided || found.group != self->group || s_is_kept (self)) {
+        if (self->is_divided || found.group != self->group || document_secrets_is_kept (self)) {
             s_read_history (self, s_parent (path), DT_WATCH_MOVES, 0, found.index);
         }
     }
@@ -698,7 +698,7 @@ static void s_ask_for_renames (document_secrets_t *self)
 {
     service_caller_t *caller = self->lookup.caller;
     const dt_call_options_t options = caller->options (caller, DT_NO_VALUES);
-    if (self->since != 0 && !s_is_kept (self) &&
+    if (self->since != 0 && !document_secrets_is_kept (self) &&
         dt_client_get_at (caller->client, self->top, self->since, &options, NULL) != DT_COMPACTED) {
         (void) s_ask_for_marks (self, self->top, client_past_mark (self->since));
     }
@@ -718,7 +718,7 @@ static void s_scout (document_secrets_t *self, uint64_t since, bool is_first)
         }
         s_end_write (self);
     }
-    for (size_t i = 0; i < count && !s_is_kept (self) && is_first; i++) {
+    for (size_t i = 0; i < count && !document_secrets_is_kept (self) && is_first; i++) {
         const dt_bytes_t path = self->scouts[i].path;
         if (json_is_true (document_map_get (self->scouted, path))) {
             s_read_history (self, path, 0, since, s_find (self->lookup.caller, path).index);
@@ -738,9 +738,11 @@ void document_secrets_recall (document_secrets_t *self, uint64_t since)
     if (is_first) {
         s_begin (self);
         self->since = since;
-        document_secrets_follow_departures (self);
     }
     if (!protocol_past_is_marked (self->since)) {
+        if (is_first) {
+            document_secrets_follow_departures (self);
+        }
         s_scout (self, since, is_first);
     } else if (is_first) {
         s_ask_retained_past (self);

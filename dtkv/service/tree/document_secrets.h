@@ -89,6 +89,9 @@ void document_secrets_mask_states (document_secrets_t *self, dt_bytes_t path, dt
 void document_secrets_assume (document_secrets_t *self, dt_bytes_t path, bool is_certain);
 bool document_secrets_is_certain (const document_secrets_t *self);
 
+// Likewise, after document_secrets_recall: whether the view's path keeps versions.
+bool document_secrets_is_kept (const document_secrets_t *self);
+
 // Likewise: assume the former names of secrets, once `renames` is complete.
 void document_secrets_follow_renames (document_secrets_t *self);
 

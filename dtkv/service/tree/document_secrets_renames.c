@@ -35,7 +35,7 @@ static dt_bytes_t s_renamed_top (dt_bytes_t from, dt_bytes_t to)
 }
 
 // NULL if no further view may be opened.
-static document_secrets_t *s_other_view (s_search_t *self, dt_bytes_t from, dt_bytes_t to)
+static document_secrets_t *s_other_view (s_search_t *self, dt_bytes_t top, dt_bytes_t to)
 {
     const document_secrets_t *own = self->secrets;
     for (size_t i = 0; i < self->others_count; i++) {
@@ -47,9 +47,8 @@ static document_secrets_t *s_other_view (s_search_t *self, dt_bytes_t from, dt_b
         return NULL;
     }
     document_secrets_t *other = &self->others[self->others_count++];
-    *other = (document_secrets_t){.lookup.caller = own->lookup.caller,
-                                  .top = s_renamed_top (from, to),
-                                  .depth = own->depth + 1};
+    *other = (document_secrets_t){
+        .lookup.caller = own->lookup.caller, .top = top, .depth = own->depth + 1};
     document_secrets_recall (other, own->since);
     return other;
 }
@@ -66,7 +65,8 @@ static document_secrets_t *s_view_of (s_search_t *self, dt_bytes_t to, void *sou
     if (s_is_below (to, own->top) || json_is_true (json_object_iter_value (source))) {
         return own;
     }
-    document_secrets_t *other = s_other_view (self, document_map_name (source), to);
+    document_secrets_t *other =
+        s_other_view (self, s_renamed_top (document_map_name (source), to), to);
     if (other && !other->is_blind) {
         return other;
     }
@@ -143,7 +143,21 @@ static dt_bytes_t s_name_at (const json_t *departure, size_t at)
     return dt_bytes (json_string_value (name), json_string_length (name));
 }
 
-// The marks of a key that has gone from its new place too are not known, so it counts as secret.
+// A view that knows the marks of a key which has gone from its new place too; or NULL. That of the directory
+// with both names also follows further renames in there.
+static document_secrets_t *s_kept_view (s_search_t *self, dt_bytes_t from, dt_bytes_t to)
+{
+    dt_bytes_t top = to;
+    while (!s_is_below (from, top)) {
+        top = document_directory (document_prefix (top));
+    }
+    document_secrets_t *view = top.bytes > 0 ? s_other_view (self, top, to) : nullptr;
+    if (view) {
+        document_secrets_recall (view, 0);
+    }
+    return view && !view->is_blind && document_secrets_is_kept (view) ? view : nullptr;
+}
+
 void document_secrets_follow_departures (document_secrets_t *self)
 {
     service_caller_t *caller = self->lookup.caller;
@@ -157,10 +171,14 @@ void document_secrets_follow_departures (document_secrets_t *self)
         const bool exists = json_is_true (json_array_get (departure, 2)) ||
                             (to.bytes > 0 && lookups++ < LOOKUPS_MAX &&
                              dt_client_get (caller->client, to, &options, nullptr) == DT_SUCCESS);
-        if (!exists || document_secrets_has (self, to)) {
-            document_secrets_assume (self, s_name_at (departure, 0),
-                                     exists && document_secrets_is_certain (self));
+        const dt_bytes_t from = s_name_at (departure, 0);
+        document_secrets_t *view = exists ? self : s_kept_view (&search, from, to);
+        if (!view || document_secrets_has (view, to)) {
+            document_secrets_assume (self, from, view && document_secrets_is_certain (view));
         }
+    }
+    for (size_t i = 0; i < search.others_count; i++) {
+        document_secrets_deinit (&search.others[i]);
     }
     json_decref (search.found);
 }
