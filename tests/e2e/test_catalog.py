@@ -78,7 +78,7 @@ def test_the_catalog_brings_the_rules_to_every_node_and_to_no_client(workspace):
     alice, bob = guarded.add("alice", "operate"), guarded.add("bob", "operate")
     remembered = Path(empty.data_dir, "access_rules").read_bytes()
     # Once they are encoded, these rules are larger than a value of a data group may be.
-    roles = b"".join(b'put @access.roles.r%04d "read %s"\n' % (n, b"p" * 495) for n in range(2000))
+    roles = b"".join(b'put @access.roles.r%04d "read %s"\n' % (n, b"p" * 464) for n in range(2000))
     guarded.admin("mkdir", "-p", "@access.roles")
     guarded.run("--endpoint", cluster.endpoints, "--timeout", "60s", "batch", "-", stdin=roles)
     copy = Path(empty.data_dir, "cluster_catalog")
