@@ -106,8 +106,7 @@ def test_a_team_erases_the_former_names_too(workspace: Workspace) -> None:
     guarded.ask(key, "forget", "--versions", "shop.other")
     guarded.admin("put", "shop.c", "new")
     check(
-        "shop.a.pw is a former or later name"
-        in guarded.ask(key, "forget", "--versions", "shop.c").err,
+        "shop.a.pw is a former name" in guarded.ask(key, "forget", "--versions", "shop.c").err,
         "",
     )
     for path, index in indexes.items():

@@ -181,7 +181,8 @@ static int s_erase_other_names (s_erasure_t *self, json_t *names)
          at = json_object_iter_next (names, at)) {
         s_erasure_t other = {self->ctl, document_map_name (at), .only_hides = true};
         dtctl_caller_t caller = dtctl_caller (self->ctl);
-        service_note_at (&caller.base, other.path, "is a former or later name, and is erased too");
+        service_note_at (&caller.base, other.path,
+                         "is a former name, or a later one, and is erased too");
         rc = s_erase_all_versions (&other);
         rc = rc || !self->only_hides ? rc : s_erase_in_groups (&other);
         self->erased += other.erased;
