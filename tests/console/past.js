@@ -57,6 +57,22 @@ const steps = {
     }
   },
 
+  async removesAboveAMountPoint() {
+    await page.goto(`${address}#/keys/shop/`);
+    await press('Remove directory');
+    await dialog.getByText('(keys and directories: 5)').waitFor();
+    await fetch(`${address}v1/keys/shop/db/host`, { method: 'PUT', body: 'db1' });
+    await press('Remove', dialog);
+    await page.getByText('This has changed since the last preview').waitFor();
+    await press('Remove', dialog);
+    await page.waitForURL(/#\/keys\/$/);
+    const { items } = await (await fetch(`${address}v1/log/?since=1970-01-02T00:00:00Z`)).json();
+    assert.doesNotMatch(JSON.stringify(items), /console-once/);
+    assert.deepEqual(items[0].counts, { created: 0, changed: 0, removed: 6, renamed: 0 });
+    await showPast('shop', 3);
+    await goBack(writes.first(), 'Undo only this', 'Undo', 'Undone.');
+  },
+
   async aLargeRenameIsASummary() {
     await showPast('shop', 3);
     const card = writes.filter({ hasText: 'Renamed shop.old to shop.new, with 200 keys' });

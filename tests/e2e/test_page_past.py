@@ -57,6 +57,14 @@ def test_a_removal_across_groups_is_one_card_that_brings_all_back(workspace: lib
         check_holds(node, top, SHOP)
 
 
+def test_the_page_removes_a_directory_above_a_mount_point(workspace: lib.Workspace) -> None:
+    node = start(workspace, groups="1,2")
+    apply(node, "shop", SHOP)
+    node.ctl("move-subtree", "shop.db", "--to", "2")
+    browse(node, "removesAboveAMountPoint")
+    check_holds(node, "shop", SHOP)
+
+
 def test_a_large_rename_is_a_summary_that_can_be_undone_alone(workspace: lib.Workspace) -> None:
     node = start(workspace)
     keys = {f"k{number}": number for number in range(200)}

@@ -187,9 +187,22 @@ static void s_answer (s_page_t *self, console_caller_t *caller)
     }
 }
 
+// The page numbers its writes with a marker of this name (page/write.js).
+static bool s_is_page_marker (dt_bytes_t path)
+{
+    static const char start[] = "console-once-";
+    constexpr size_t ID_DIGITS = 16;
+    const dt_bytes_t name = document_segment (path);
+    return name.bytes == strlen (start) + ID_DIGITS &&
+           memcmp (name.data, start, strlen (start)) == 0;
+}
+
 static bool s_take_retained (void *user, const dt_version_t *version, document_retype_t retype)
 {
     s_page_t *self = user;
+    if (s_is_page_marker (version->path)) {
+        return true;
+    }
     if (version->index != self->index) {
         s_finish_write (self);
         s_begin_write (self, version);

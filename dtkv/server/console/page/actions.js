@@ -1,6 +1,6 @@
 // The dialogs that create, rename, copy and remove, and that set a time to live.
 
-import { ask, get } from './api.js';
+import { Refusal, ask, get } from './api.js';
 import { h, stored, tell } from './dom.js';
 import { UNDO_ADVICE, form, preview, typeSelect } from './form.js';
 import { canonical, count, label, parent, shown, typed } from './format.js';
@@ -210,22 +210,29 @@ export function setTtl(path, node, done) {
   });
 }
 
-/** How many keys and directories are below one, in words; or ''. Stored types do not count. @param {string} directory */
-async function countBelow(directory) {
-  let [total, after] = [0, ''];
+/**
+ * How many keys and directories are below one, in words or as '', and a text that changes with them. Stored types
+ * do not count.
+ * @param {string} directory
+ */
+async function listBelow(directory) {
+  let [total, after, state] = [0, '', ''];
   do {
-    const { items, next } = await get(`keys/${directory}?recursive&names&limit=1000${after}`);
+    const { items, next } = await get(
+      `keys/${directory}?recursive&values=false&limit=1000${after}`,
+    );
+    state += items.map((/** @type {any} */ item) => `${item.path} ${item.index}\n`).join('');
     total += items.filter((/** @type {any} */ item) => !isTypesKey(item.path)).length;
     after = next ? `&after=${next}` : '';
   } while (after && total < COUNTED_MAX);
-  return total > 0 ? `${after && 'at least '}${count(total)}` : '';
+  return { there: total > 0 ? `${after && 'at least '}${count(total)}` : '', state };
 }
 
 /** @param {string} directory */
 async function removal(directory) {
   // The count is newer than this index, so it lacks nothing that the condition lets pass.
   const tag = (await ask('GET', `keys/${directory}?meta`)).headers.get('ETag') ?? '';
-  const there = await countBelow(directory);
+  const { there, state } = await listBelow(directory);
   const topics = await get(`topics/${directory}?limit=1`).catch(() => null);
   if (topics?.items.length > 0) {
     throw new Error(
@@ -241,8 +248,14 @@ async function removal(directory) {
       : ' is empty.',
   );
   const apply = async () => {
-    await write('DELETE', `keys/${directory.slice(0, -1)}?recursive`, {
-      headers: { 'If-Match': tag },
+    const route = `keys/${directory.slice(0, -1)}?recursive`;
+    await write('DELETE', route, { headers: { 'If-Match': tag } }).catch(async (error) => {
+      // No condition covers a mounted subtree, so the page compares it itself.
+      if (error.name !== 'MOUNT_POINT' || error.unknown) throw error;
+      if ((await listBelow(directory)).state !== state) {
+        throw new Refusal(412, { text: 'The directory has changed.' });
+      }
+      await write('DELETE', route);
     });
     location.hash = `#/keys/${parent(directory)}`;
   };
