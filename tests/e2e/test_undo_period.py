@@ -315,5 +315,33 @@ def test_a_revert_of_the_rules_brings_back_grants_but_no_credentials(workspace: 
     check("would let every client in" in said, said)
 
 
+def test_removed_markers_come_back_with_their_data(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console=PORT)
+    api = Api(node)
+    run(node, "versions kept --count 9")
+    for top in "plain", "kept.shop", "moved":
+        body = {"once": f"{top}/once/x".replace(".", "/")}
+        count = {**body, "then": [{"do": "increment", "path": f"{top}/n".replace(".", "/")}]}
+        numbered = f"/v1/keys/{top}/k?once={top}/client&sequence=1".replace(".", "/")
+        run(node, f"put -p {top}.n 0")
+        api(200, "POST transaction", count)
+        Http(node).put(numbered, b"1")
+        run(node, f"put {top}.live x --ttl 1h")
+        for way in "revert", "undo", "period", "message", "http":
+            if top == "moved" and way == "revert":
+                run(node, "move-subtree moved.once --to 2")
+            began = now()
+            index = write(node, f"rm -ry {top}")
+            when = {"undo": f"{index} --undo", "period": f"{began} --undo --to {now()}"}
+            if way == "http":
+                api(200, f"POST log/{top}".replace(".", "/"), {"do": "undo", "index": index})
+            else:
+                run(node, f"revert {top} {when.get(way, began)}" + " -m why" * (way == "message"))
+            check(api(200, "POST transaction", count).get("repeated"), f"{top} {way}")
+            check(Http(node).put(numbered, b"1").json()["repeated"], f"{top} {way}")
+            check_equal(run(node, f"get {top}.n").lines, ["1"])
+            run(node, f"get {top}.live", 3)
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -214,6 +214,10 @@ static int s_admit (void *user, const dt_diff_item_t *item)
     if (!self->is_kept && s_is_same (item)) {
         return 0;
     }
+    if (document_revert_is_removed_marker (item)) {
+        document_revert_markers_note (&self->markers, item);
+        return 0;
+    }
     if (s_is_rule (self, item)) {
         self->skips_rules |= !self->options.is_undo || document_revert_undo_concerns (self, item);
         if (item->has_after) {
@@ -341,10 +345,10 @@ void document_revert_each (const document_revert_t *self,
 
 static void s_clear (document_revert_t *self)
 {
-    json_t *maps[] = {self->created,       self->sources, self->lost_paths,  self->lost_parents,
-                      self->untyped,       self->kinds,   self->directories, self->children,
-                      self->missing,       self->moved,   self->skipped,     self->mounts,
-                      self->reach.left_out};
+    json_t *maps[] = {self->created, self->sources,       self->lost_paths,  self->lost_parents,
+                      self->untyped, self->kinds,         self->directories, self->children,
+                      self->missing, self->moved,         self->skipped,     self->mounts,
+                      self->markers, self->reach.left_out};
     for (size_t i = 0; i < sizeof maps / sizeof (json_t *); i++) {
         json_decref (maps[i]);
     }

@@ -3,8 +3,12 @@
 // Its `once` marker loses its digest, so a repetition is refused. A marker is written by the same log entry as
 // the rest of its transaction, or else by another share of one decision. Numbered markers stay as they are,
 // because their clients have been answered and have gone on.
+//
+// A marker that was removed comes back with the data that it protects, for the rest of its time to live.
 
 #include "dtkv/client/calls/client_list.h"
+#include "dtkv/client/calls/client_past.h"
+#include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/wire/client_paths.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/service_retry.h"
@@ -208,6 +212,96 @@ json_t *document_revert_markers_find (const document_revert_t *revert)
     dt_result_free (&self.result);
     return found;
 }
+
+// --- removed markers -----------------------------------------------------------------------------
+
+bool document_revert_is_removed_marker (const dt_diff_item_t *item)
+{
+    const dt_node_t *node = &item->before;
+    return item->has_before && !item->has_after && node->flags == DT_NODE_TEMPORARY &&
+           node->meta.owner_session == 0 && txn_marker_is_value (node->value);
+}
+
+void document_revert_markers_note (json_t **removed, const dt_diff_item_t *item)
+{
+    const dt_node_t *node = &item->before;
+    const uint64_t end_ms = node->meta.modify_time_ms + node->meta.ttl_ms;
+    if (document_revert_is_removed_marker (item) && end_ms > service_wall_ms ()) {
+        document_map_set (removed, item->path,
+                          json_pack ("[o, n, I]",
+                                     json_stringn_nocheck (node->value.data, node->value.bytes),
+                                     (json_int_t) end_ms));
+    }
+}
+
+// Kept versions lack temporary keys, so only the nodes' past has them.
+static int s_find_removed (const document_revert_t *revert, json_t **removed)
+{
+    service_caller_t *caller = revert->caller;
+    dt_diff_range_t range = {.from_index = client_past_mark (revert->period.from)};
+    dt_result_t *result = nullptr;
+    int code;
+    do {
+        const dt_call_options_t options = caller->options (caller, DT_META);
+        dt_result_t *previous = result;
+        dt_iterator_t items = {};
+        code = dt_client_diff (caller->client, revert->options.path, &range, &options, &result);
+        dt_result_free (&previous);
+        code = code || dt_result_diff (result, &items, &range.after) ? code : DT_MALFORMED;
+        for (dt_diff_item_t item; code == DT_SUCCESS && dt_diff_item_next (&items, &item);) {
+            document_revert_markers_note (removed, &item);
+        }
+    } while (code == DT_SUCCESS && range.after.bytes > 0);
+    dt_result_free (&result);
+    return code;
+}
+
+// A marker stays out if its path is in use again, or if its directory has not come back.
+static void s_add_restoration (dt_txn_t *txn, dt_bytes_t path, const json_t *marker)
+{
+    const uint64_t now_ms = service_wall_ms (), end_ms = s_field (marker, FIELD_TIME_MS);
+    const dt_bytes_t directory = document_directory (document_prefix (path));
+    dt_txn_t *own = dt_txn_new ();
+    if (directory.bytes > 0) {
+        dt_txn_if_exists (own, directory);
+    }
+    dt_txn_if_absent (own, path);
+    dt_txn_put_temp (own, path, document_revert_unpack (json_array_get (marker, FIELD_VALUE)).value,
+                     TXN_MARKER_TTL_MS_MIN + (end_ms > now_ms ? end_ms - now_ms : 0), 0);
+    dt_txn_nested (txn, own);
+    dt_txn_destroy (&own);
+}
+
+void document_revert_markers_restore (document_revert_t *revert)
+{
+    enum { MARKER_ITEMS = 4, BATCH_MAX = 100 };
+    service_caller_t *caller = revert->caller;
+    bool creates = false;
+    for (size_t i = 0; i < revert->count; i++) {
+        creates |= revert->changes[i].present.kind != revert->changes[i].earlier.kind;
+    }
+    bool has_failed =
+        creates && revert->is_kept && service_may_pass (s_find_removed (revert, &revert->markers));
+    json_t *all = revert->markers;
+    for (void *at = json_object_iter (all); at && !has_failed;) {
+        dt_txn_t *txn = dt_txn_new ();
+        size_t count = 0;
+        do {
+            s_add_restoration (txn, document_map_name (at), json_object_iter_value (at));
+            at = json_object_iter_next (all, at);
+        } while (at && ++count < BATCH_MAX &&
+                 (count + 1) * MARKER_ITEMS <= caller->limits.batch_items_max);
+        const dt_call_options_t options = caller->write_options (caller);
+        has_failed = dt_client_transaction (caller->client, txn, &options, nullptr) != DT_SUCCESS;
+        dt_txn_destroy (&txn);
+    }
+    if (has_failed) {
+        service_note (caller, "some removed markers of `once` could not be brought back, so a "
+                              "repetition of their writes would run again");
+    }
+}
+
+// --- voiding -------------------------------------------------------------------------------------
 
 // A marker that has changed or gone since it was listed is left alone.
 void document_revert_markers_void (const document_revert_t *revert, json_t *markers)

@@ -61,6 +61,7 @@ struct document_revert {
     json_t *sources;     // The paths to which an undo moves keys back.
     json_t *mounts;      // The present mount points below the path, once they are needed.
     bool knows_mounts;
+    json_t *markers; // The removed markers of `once`, which come back.
 
     document_skipped_t changed; // What later writes have put in the way of an undo.
     uint64_t changed_index;     // Of the last of those; or 0.
@@ -134,6 +135,13 @@ int document_revert_rules_check (const document_revert_t *self);
 // After the write: make them match no transaction. Both only note what they cannot do.
 json_t *document_revert_markers_find (const document_revert_t *revert);
 void document_revert_markers_void (const document_revert_t *revert, json_t *markers);
+
+// Whether a difference is the removal of such a marker; and add it to a map if it has not expired.
+bool document_revert_is_removed_marker (const dt_diff_item_t *item);
+void document_revert_markers_note (json_t **removed, const dt_diff_item_t *item);
+
+// After the write: bring back the markers that were removed. This only notes what it cannot do.
+void document_revert_markers_restore (document_revert_t *revert);
 
 // Make a patch fail if the subtree changes from now on. The last two are for document_send_patch,
 // and may both be NULL.

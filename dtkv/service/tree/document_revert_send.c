@@ -252,6 +252,7 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
     rc = self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
     if (*index != 0) {
         document_revert_markers_void (self, markers);
+        document_revert_markers_restore (self);
         s_restore_marks (self, marks);
     }
     json_decref (markers);
