@@ -343,5 +343,37 @@ def test_removed_markers_come_back_with_their_data(workspace: Workspace) -> None
             run(node, f"get {top}.live", 3)
 
 
+def test_a_later_rename_is_a_later_change(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    run(node, "versions kept --count 9")
+    run(node, "mount far 2")
+    for top in "plain", "kept", "far.in":
+        for source, target in (".x", f"{top}.y"), (".x", "out"), ("", "out"):
+            if top == "kept" and not source:
+                continue
+            apply(node, f"{top}.x", {"keep": 1, "gone": 1})
+            began = now()
+            writes = [write(node, line) for line in (f"put {top}.x.junk bad", f"rm {top}.x.gone")]
+            ended = now()
+            run(node, f"mv {top}{source} {target}")
+            for when in *writes, f"{began} --to {ended}":
+                said = run(node, f"revert {top} {when} --undo", 4).err
+                check(f"{top}{source} was renamed to {target} at index" in said, said)
+            run(node, f"get {top}.x", 3)
+            run(node, f"mv {target} {top}{source}")
+            run(node, f"revert {top} {began} --undo --to {ended}")
+            holds(node, top, {"x": {"keep": 1, "gone": 1}})
+
+
+def test_the_undo_of_a_period_names_the_keys_that_it_moved_out(workspace: Workspace) -> None:
+    node = workspace.node()
+    apply(node, "s", {"moved": 1, "removed": 1})
+    began = now()
+    for line in "mv s.moved out", "rm s.removed", "put other 1":
+        run(node, line)
+    said = run(node, f"revert s {began} --undo --to {now()}").err
+    check(said.rstrip().endswith("at their new path (1 skipped): out"), said)
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -35,9 +35,10 @@ typedef struct {
     json_t *states; // In which they left each path that they changed.
     json_t *
         moves; // For each path that they moved: an array of its new path, and the state that it had.
-    size_t cost;   // The memory of both.
-    bool is_whole; // No change is missing, even if some kept versions are gone.
-    bool is_kept;  // The path keeps versions.
+    size_t cost;     // The memory of both.
+    uint64_t end_ms; // When the last of them was complete.
+    bool is_whole;   // No change is missing, even if some kept versions are gone.
+    bool is_kept;    // The path keeps versions.
 } document_revert_undo_t;
 
 // Each json_t is an owned map, or NULL while it is empty.
@@ -121,6 +122,13 @@ bool document_revert_undo_takes (document_revert_t *self, const dt_diff_item_t *
 
 // After all differences: refuse if later writes are in the way.
 int document_revert_undo_check (const document_revert_t *self);
+
+// Refuse an undo if a later write has renamed one of its paths, or a directory above one.
+int document_revert_renames_check (const document_revert_t *revert);
+
+// Add the paths outside an undo to which its period has moved keys, as far as the caller may read them.
+void document_revert_renames_find_outside (const document_revert_t *revert,
+                                           document_skipped_t *outside);
 
 // Whether a path is that of a principal or a role.
 bool document_revert_is_rule (dt_bytes_t path);

@@ -292,13 +292,17 @@ bool document_revert_say_rest (const document_revert_t *self)
     (void) s_say (self, &self->mounted, "mount points stay, although they did not exist then");
     const bool has_irreversible = s_say (self, &self->irreversible,
                                          "paths that were mounted or unmounted since are left out");
+    document_skipped_t outside = {};
     if (self->period.index != 0) {
-        document_skipped_t outside = {0};
         if (!s_find_outside (self, &outside) && s_may_be_move (self)) {
             caller->note (caller, DOCUMENT_MOVE_NOTE);
         }
         (void) s_say (self, &outside, "what that write changed outside this path is not undone");
-        dt_buffer_deinit (&outside.names);
+    } else if (self->options.is_undo && s_may_be_move (self)) {
+        document_revert_renames_find_outside (self, &outside);
+        (void) s_say (self, &outside,
+                      "keys that were moved out of this path also stay at their new path");
     }
+    dt_buffer_deinit (&outside.names);
     return document_reach_say (&self->reach, caller) && has_types && !has_irreversible;
 }

@@ -45,12 +45,14 @@ static bool s_is_state (const json_t *packed, bool exists, const dt_node_t *node
                                node->value.bytes) == 0;
 }
 
-static bool s_take (void *user, const dt_version_t *change, const client_past_write_t *)
+static bool s_take (void *user, const dt_version_t *change, const client_past_write_t *write)
 {
     s_reading_t *self = user;
     document_revert_undo_t *undo = &self->revert->undo;
     service_caller_t *caller = self->revert->caller;
     undo->is_whole = self->revert->period.index != 0 && change->is_complete;
+    const uint64_t end_ms = write->end_ms ? write->end_ms : change->time_ms;
+    undo->end_ms = end_ms > undo->end_ms ? end_ms : undo->end_ms;
     // One write may remove a mounted directory in one group, and create its path again in another.
     const json_t *known = document_map_get (undo->states, change->path);
     const bool is_newest = !known || (known == self->removal && change->index == self->index);
@@ -94,7 +96,7 @@ int document_revert_undo_read (document_revert_t *self)
         document_period_each (&self->period, caller, options->path, 0, s_take, &reading, &result);
     rc = code ? caller->fail (caller, options->path, code, result) : reading.rc;
     dt_result_free (&result);
-    return rc;
+    return rc ? rc : document_revert_renames_check (self);
 }
 
 bool document_revert_undo_is_newer (const document_revert_t *self, const dt_diff_item_t *item)
