@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import threading
 import time
 from datetime import datetime, timezone
 from typing import Any
@@ -373,6 +374,36 @@ def test_the_undo_of_a_period_names_the_keys_that_it_moved_out(workspace: Worksp
         run(node, line)
     said = run(node, f"revert s {began} --undo --to {now()}").err
     check(said.rstrip().endswith("at their new path (1 skipped): out"), said)
+
+
+def test_an_undo_succeeds_while_typed_keys_arrive(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Api(node)
+    orders: dict[str, int] = {}
+    done = threading.Event()
+
+    def order() -> None:
+        while not done.wait(0.005 * (len(orders) % 20)):
+            name = f"o{len(orders)}"
+            check_equal(Http(node).put(f"/v1/keys/s/{name}?type=number", b"7").status, 201)
+            orders[name] = 7
+
+    writer = threading.Thread(target=order)
+    run(node, "put -p --type number s.first 1")
+    writer.start()
+    try:
+        for way in ["", "-m why", "confirmed"] * 8:
+            index = write(node, "put --type number s.junk 1")
+            if way == "confirmed":
+                undo = {"do": "undo", "index": index}
+                token = api(200, "POST log/s", {**undo, "dry_run": True})["token"]
+                api(200, "POST log/s", {**undo, "expect": token})
+            else:
+                run(node, f"revert s {index} --undo {way}")
+    finally:
+        done.set()
+        writer.join()
+    check_equal(json.loads(run(node, "export s --format json").out), {"first": 1, **orders})
 
 
 if __name__ == "__main__":

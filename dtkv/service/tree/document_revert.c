@@ -455,7 +455,11 @@ uint64_t document_revert_fingerprint (const document_revert_t *self)
                     dt_hash_mix (protocol_past_time_ms (self->options.end));
     for (size_t i = 0; i < self->count; i++) {
         const document_revert_change_t *change = &self->changes[i];
-        hash += dt_hash64 (change->path.data, change->path.bytes, change->modify_index);
+        // An undo merges the types, which later work on other keys changes too.
+        if (!self->options.is_undo || !document_is_types (change->path) ||
+            change->path.bytes == self->options.path.bytes) {
+            hash += dt_hash64 (change->path.data, change->path.bytes, change->modify_index);
+        }
     }
     return hash;
 }
@@ -502,15 +506,7 @@ static int s_plan (document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->options.path;
-    self->period.from = self->options.index;
-    const int failure =
-        self->options.is_undo
-            ? document_revert_undo_read (self)
-            : document_past_choose (caller, path, DOCUMENT_PAST_DIFF, &self->period.from, NULL);
-    if (failure != 0) {
-        return failure;
-    }
-    if (self->patch.message.bytes == 0 && !self->options.is_in_parts) {
+    if (self->patch.message.bytes == 0 && !self->options.is_in_parts && !self->patch.if_unchanged) {
         const int rc = s_collect_at_once (self);
         if (rc != 0 || self->steps <= caller->limits.batch_items_max) {
             return rc;
@@ -541,6 +537,18 @@ static int s_plan (document_revert_t *self)
 
 int document_revert_plan (document_revert_t *self)
 {
-    const int rc = s_plan (self);
+    self->period.from = self->options.index;
+    int rc = self->options.is_undo
+                 ? document_revert_undo_read (self)
+                 : document_past_choose (self->caller, self->options.path, DOCUMENT_PAST_DIFF,
+                                         &self->period.from, NULL);
+    rc = rc ? rc : s_plan (self);
+    return rc ? rc : document_revert_check_obstacles (self);
+}
+
+int document_revert_plan_again (document_revert_t *self)
+{
+    int rc = document_revert_renames_check (self);
+    rc = rc ? rc : s_plan (self);
     return rc ? rc : document_revert_check_obstacles (self);
 }

@@ -21,6 +21,7 @@ typedef struct {
     bool removes_moved; // An undo removes what the write moved in, instead of moving it back.
     // Keep the present values for document_step_t, and refuse differences that exceed the caller's room.
     bool keeps_values;
+    bool is_confirmed; // The user has seen the operations, so an undo must not go on with others.
 } document_revert_options_t;
 
 // One operation. A key that becomes a directory, or the reverse, is a removal and a creation.
@@ -57,6 +58,7 @@ void document_revert_say_temporary (const document_revert_t *self);
 // Note the keys that stay because of `skips_lost`. Returns false if there are none.
 bool document_revert_say_lost (const document_revert_t *self);
 
+// An undo that another write disturbs is planned and sent again, until the caller's timeout.
 // Check that the operations fit one write, and make it unless this is a dry run. *index is set to the index of the write, or to 0 if there was none.
 int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index);
 

@@ -220,6 +220,9 @@ int document_revert_refuse_orphan (const document_revert_t *self);
 // failure, DT_NOT_FOUND, if neither its versions nor the past show that it has existed.
 int document_revert_check_path (const document_revert_t *self);
 
+// Find the operations of an undo again, for the same period.
+int document_revert_plan_again (document_revert_t *self);
+
 // Get the next operation; *place begins at 0. The removals come first, and the deepest of them.
 bool document_revert_next_step (const document_revert_t *self, size_t *place,
                                 document_step_t *step);

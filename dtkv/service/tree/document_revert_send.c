@@ -7,10 +7,13 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/wire/client_paths.h"
+#include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_apply.h"
 #include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/tree/document_order.h"
 #include "dtkv/service/tree/document_revert_parts.h"
+
+enum { DISTURBED = -1 }; // Another write came in between, which has not been reported.
 
 int document_revert_refuse_changed (service_caller_t *caller)
 {
@@ -71,16 +74,17 @@ static int s_send_transaction (const document_revert_t *self, uint64_t *index)
     dt_txn_destroy (&txn);
     dt_iterator_t iterator;
     bool held = false;
+    const bool has_new_child = code == DT_HAS_CHILDREN && self->options.is_undo;
     int rc = 0;
     if (code == DT_PARENT_DIR_NOT_EXISTS) {
         rc = document_revert_refuse_orphan (self);
-    } else if (!dt_code_is_success (code)) {
+    } else if (!dt_code_is_success (code) && !has_new_child) {
         rc = caller->fail (caller, self->options.path, code, result);
-    } else if (!dt_result_txn (result, &held, &iterator)) {
+    } else if (!has_new_child && !dt_result_txn (result, &held, &iterator)) {
         rc = caller->refuse (caller, SERVICE_BAD_CONFIRMATION,
                              "the write was done, but the node's answer could not be read");
     } else if (!held) {
-        rc = document_revert_refuse_changed (caller);
+        rc = DISTURBED;
     } else {
         *index = result->index;
     }
@@ -108,13 +112,8 @@ static int s_send_items (const document_revert_t *self, const dt_patch_t *patch,
     int rc = 0;
     if (result && code == DT_SUCCESS) {
         *index = result->index;
-    } else if (result && code == DT_CAS_MISMATCH && self->options.is_undo) {
-        rc = caller->refuse (caller, SERVICE_CHANGED,
-                             "the subtree changed while the undo was running, so nothing was done. "
-                             "An undo with a message, or of thousands of keys, needs a moment "
-                             "without writes there; try again, or use dtctl revert --in-parts");
     } else {
-        rc = result && code == DT_CAS_MISMATCH ? document_revert_refuse_changed (caller)
+        rc = result && code == DT_CAS_MISMATCH ? DISTURBED
                                                : caller->fail (caller, path, code, result);
     }
     dt_result_free (&result);
@@ -229,6 +228,38 @@ static void s_restore_marks (const document_revert_t *self, json_t *marks)
     document_secrets_deinit (&present);
 }
 
+// An undo keeps later work, so such a write is no reason to give up.
+static int s_send (document_revert_t *self, uint64_t *index)
+{
+    constexpr uint32_t PAUSE_MS = 1;
+    service_caller_t *caller = self->caller;
+    const service_retry_t retry =
+        service_retry (caller->timeout_ms, PAUSE_MS, caller->is_interrupted);
+    const uint64_t confirmed = document_revert_fingerprint (self);
+    int rc;
+    while ((rc = self->patch.if_unchanged ? s_send_patch (self, index)
+                                          : s_send_transaction (self, index)) == DISTURBED) {
+        if (!self->options.is_undo || *index != 0) {
+            return document_revert_refuse_changed (caller);
+        }
+        if (!service_retry_wait (&retry)) {
+            return caller->refuse (
+                caller, SERVICE_CHANGED,
+                "the subtree kept changing while the undo was running, so nothing "
+                "was done; try again, or use dtctl revert --in-parts");
+        }
+        rc = document_revert_plan_again (self);
+        if (rc != 0) {
+            return rc;
+        }
+        if (self->count == 0 ||
+            (self->options.is_confirmed && document_revert_fingerprint (self) != confirmed)) {
+            return document_revert_refuse_changed (caller);
+        }
+    }
+    return rc;
+}
+
 int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index)
 {
     service_caller_t *caller = self->caller;
@@ -249,7 +280,7 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
         return 0;
     }
     json_t *marks = s_find_former_marks (self), *markers = document_revert_markers_find (self);
-    rc = self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
+    rc = s_send (self, index);
     if (*index != 0) {
         document_revert_markers_void (self, markers);
         document_revert_markers_restore (self);

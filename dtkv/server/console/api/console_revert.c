@@ -105,6 +105,7 @@ static void s_revert (console_call_t *call)
         console_fields_flag (call, "remove_moved", &removes_moved) &&
         console_fields_flag (call, "reveal", &reveals) && console_caller_init (&caller, call)) {
         caller.base.reveals = reveals;
+        options.is_confirmed = expected.data != NULL;
         options.skips_lost = skips_lost;
         options.removes_moved = removes_moved;
         document_revert_t *revert = document_revert_new (&caller.base, options);
