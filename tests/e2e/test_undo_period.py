@@ -6,6 +6,7 @@ import json
 import os
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timezone
 from typing import Any
 
@@ -404,6 +405,52 @@ def test_an_undo_succeeds_while_typed_keys_arrive(workspace: Workspace) -> None:
         done.set()
         writer.join()
     check_equal(json.loads(run(node, "export s --format json").out), {"first": 1, **orders})
+
+
+def test_writes_of_one_millisecond_in_two_groups_are_separate(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console=PORT)
+    run(node, "mount -p s.m 2")
+    run(node, "versions v --count 5")
+    began = now()
+    with ThreadPoolExecutor(3) as pool:
+        for number in range(40):
+            paths = [f"/v1/keys/{top}/k{number}" for top in ("s", "s/m", "v")]
+            list(pool.map(lambda path: Http(node).put(path, b"1"), paths))
+            now()
+    for top in "s", "v":
+        for item in Api(node)(200, f"GET log/{top}?since={began}&limit=1000")["items"]:
+            ran = run(node, f"revert -n {top} {item['index']} --undo")
+            path = item["changes"][-1]["path"].replace("/", ".")
+            check_equal((ran.lines, ran.err), ([f"- {path}"], ""))
+    index = write(node, "mv v.k0 s.m.out")
+    said = run(node, f"revert -n v {index} --undo").err
+    check("s.m.out" in said or "the other end of the move" in said, said)
+
+
+def test_a_team_undoes_a_write_in_its_mount_after_a_flood(workspace: Workspace) -> None:
+    guarded = Guarded(
+        workspace,
+        past_bytes_max="1MiB",
+        segment_size="256KiB",
+        snapshot_after="256KiB",
+        history_bytes_max="128KiB",
+    )
+    key = os.path.join(workspace.path, "shop.key")
+    guarded.run("key", "new", key, "--name", "shop", "--cluster", guarded.cluster_key)
+    guarded.admin("team", "add", "shop", key)
+    guarded.admin("group", "add", "2")
+    guarded.admin("mount", "teams.shop.m", "2")
+    guarded.ask(key, "put", "teams.shop.m.k", "good")
+    index = guarded.ask(key, "put", "teams.shop.m.k", "bad", "-o", "json").record()["index"]
+    filler = workspace.file("filler", os.urandom(50000).hex())
+    for _ in range(60):
+        guarded.admin("put", "other", "--file", filler)
+    lib.until(
+        lambda: guarded.admin("log", "other", "--since", "2", "--keys-only", code=None).code == 1,
+        "the group has lost the start of its past",
+    )
+    guarded.ask(key, "revert", "teams.shop", str(index), "--undo")
+    check_equal(guarded.ask(key, "get", "teams.shop.m.k").lines, ["good"])
 
 
 if __name__ == "__main__":

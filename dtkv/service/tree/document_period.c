@@ -8,6 +8,7 @@
 #include "dtkv/service/tree/document_order.h"
 #include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_types.h"
+#include "transport/protocol/protocol_index.h"
 
 typedef struct {
     document_period_fn *each;
@@ -133,8 +134,11 @@ static bool s_take_write (void *user, const dt_version_t *change, const client_p
     if (change->index != self->index && write->decision != self->index) {
         return true;
     }
+    // Another group's index cannot be placed within the millisecond, and its write has changed other keys.
+    const bool follows_other_group = !write->home && !protocol_past_time_ms (write->before) &&
+                                     protocol_index_is_far (write->before, change->index);
     *self = (document_period_t){
-        client_past_mark (write->before),
+        follows_other_group ? DT_AT_TIME (change->time_ms - 1) : client_past_mark (write->before),
         write->home ? DT_AT_TIME (write->end_ms) : DT_AT_INDEX (change->index),
         .index = change->index, .end_ms = write->end_ms, .is_spread = write->home != 0};
     return false;
@@ -160,6 +164,15 @@ static int s_find_in_past (document_period_t *self, service_caller_t *caller, dt
         wider =
             document_period_each (&all, caller, path, DT_KEYS_ONLY, s_take_write, self, &result);
         since_ms = service_past_earliest_ms (result);
+    }
+    // A team's own past may reach further back than the time that the refusals have named.
+    if (!self->end_ms && !service_may_pass (wider) &&
+        service_past_of_team (caller, path, &since_ms) == DT_SUCCESS) {
+        const document_period_t all = {.from = DT_AT_TIME (since_ms)};
+        dt_result_t *unused = nullptr;
+        (void) document_period_each (&all, caller, path, DT_KEYS_ONLY, s_take_write, self, &unused);
+        dt_result_free (&unused);
+        wider = self->end_ms ? DT_SUCCESS : wider;
     }
     if (wider != DT_SUCCESS) {
         dt_result_free (result_p);

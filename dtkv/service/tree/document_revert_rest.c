@@ -201,6 +201,44 @@ static bool s_overlap (dt_bytes_t one, dt_bytes_t other)
            dtkv_path_is_below (other.data, other.bytes, one.data, one.bytes);
 }
 
+static bool s_is_outside (const document_revert_t *self, dt_bytes_t path)
+{
+    return !s_overlap (path, self->options.path) && !document_is_types (path) &&
+           !document_map_get (self->sources, path);
+}
+
+typedef struct {
+    const document_revert_t *revert;
+    document_skipped_t outside;
+} s_sifting_t;
+
+static bool s_take_own (void *user, const dt_version_t *change, const client_past_write_t *write)
+{
+    s_sifting_t *self = user;
+    if ((change->index == self->revert->period.index || write->home != 0) &&
+        s_is_outside (self->revert, change->path)) {
+        document_skipped_add (&self->outside, change->path);
+    }
+    return true;
+}
+
+// A diff also has what mounted groups wrote at about the time of the write. The log tells them apart.
+static void s_sift (const document_revert_t *self, document_skipped_t *outside)
+{
+    const uint64_t index = self->period.index;
+    const document_period_t period = {DT_AT_INDEX (index - 1), .to = DT_AT_INDEX (index)};
+    s_sifting_t sifting = {.revert = self};
+    dt_result_t *result = nullptr;
+    if (document_period_each (&period, self->caller, dt_text (""), DT_KEYS_ONLY, s_take_own,
+                              &sifting, &result) == DT_SUCCESS) {
+        dt_buffer_deinit (&outside->names);
+        *outside = sifting.outside;
+    } else {
+        dt_buffer_deinit (&sifting.outside.names);
+    }
+    dt_result_free (&result);
+}
+
 // Find what the write to undo changed outside the path, and does not go back. False if there may be more.
 static bool s_find_outside (const document_revert_t *self, document_skipped_t *outside)
 {
@@ -225,13 +263,15 @@ static bool s_find_outside (const document_revert_t *self, document_skipped_t *o
                    result->group == options.group && dt_result_diff (result, &items, &range.after);
         dt_result_free (&previous);
         for (dt_diff_item_t item; is_known && dt_diff_item_next (&items, &item);) {
-            if (!s_overlap (item.path, path) && !document_is_types (item.path) &&
-                !document_map_get (self->sources, item.path)) {
+            if (s_is_outside (self, item.path)) {
                 document_skipped_add (outside, item.path);
             }
         }
     }
     dt_result_free (&result);
+    if (outside->count > 0 && !write->is_spread) {
+        s_sift (self, outside);
+    }
     return is_known && !write->is_spread;
 }
 
