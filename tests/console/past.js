@@ -122,6 +122,8 @@ const steps = {
       indexes,
       [...new Set(indexes)].sort((a, b) => b - a),
     );
+    await versions.nth(2).getByRole('button').click();
+    await dialog.getByText('rename shop.a to shop.b').waitFor();
   },
 
   async aTeamUndoesItsRemoval() {

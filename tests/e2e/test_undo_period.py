@@ -453,5 +453,16 @@ def test_a_team_undoes_a_write_in_its_mount_after_a_flood(workspace: Workspace) 
     check_equal(guarded.ask(key, "get", "teams.shop.m.k").lines, ["good"])
 
 
+def test_the_http_log_says_that_older_writes_are_hidden(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, console=PORT)
+    guarded.admin("versions", "v", "--count", "5")
+    guarded.admin("put", "-p", "v.k", "old")
+    key = guarded.add("ann", "all v")
+    http = Http(guarded.cluster.nodes[1])
+    page = http.ask("GET", "/v1/log/v", None, {"Authorization": bearer(key)}).json()
+    check_equal(page["items"], [])
+    check(page["notes"][0] in guarded.ask(key, "log", "v").err, "as dtctl does")
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -181,9 +181,9 @@ static void s_answer (s_page_t *self, console_caller_t *caller)
     if (rc == 0) {
         console_answer_json (
             caller->call, 200,
-            json_pack ("{s:b, s:o, s:O}", "kept", log->is_kept || self->index > 0, "next",
+            json_pack ("{s:b, s:o, s:O, s:O*}", "kept", log->is_kept || self->index > 0, "next",
                        self->is_full ? console_json_number (self->index) : json_null (), "items",
-                       self->items));
+                       self->items, "notes", caller->notes));
     }
 }
 

@@ -25,6 +25,9 @@ const WAYS_OUT = /** @type {const} */ ([
 export const writer = (item) =>
   item.writer_name ?? (Number(item.writer) > 0 && `client id ${item.writer}`);
 
+/** @param {{ notes?: string[] }} page of a log */
+const notesOf = ({ notes = [] }) => notes.map((note) => h('p.dim', {}, stored(note)));
+
 /** A button that opens the history again with its secret values. @param {() => void} close @param {() => unknown} reveal */
 const revealButton = (close, reveal) =>
   button('Reveal secret values', () => {
@@ -186,7 +189,7 @@ export async function tryGoingBack(place, path, request, done) {
 }
 
 /**
- * @typedef {{ path: string, before?: number, origin?: Cursor, seen?: Set<string> }} Cursor
+ * @typedef {{ path: string, before?: number, origin?: Cursor, seen?: Map<string, any> }} Cursor
  * `origin` is where the path was moved from, and `seen` has the writes of the pages so far.
  */
 
@@ -194,9 +197,9 @@ export async function tryGoingBack(place, path, request, done) {
  * A page of a log. Where the log of a renamed path ends, that of its earlier path follows. That may lead
  * back to the same path, so writes that were shown are left out.
  * @param {Cursor} cursor @param {boolean} reveals
- * @returns {Promise<{ kept: boolean, items: any[], next?: Cursor }>}
+ * @returns {Promise<{ kept: boolean, items: any[], notes?: string[], next?: Cursor }>}
  */
-async function readLog({ path, before, origin, seen = new Set() }, reveals) {
+async function readLog({ path, before, origin, seen = new Map() }, reveals) {
   const page = await get(`log/${path}?reveal=${reveals}${before ? `&before=${before}` : ''}`);
   for (const item of page.items) {
     item.path = path;
@@ -207,7 +210,12 @@ async function readLog({ path, before, origin, seen = new Set() }, reveals) {
   }
   page.items = page.items.filter((/** @type {any} */ item) => {
     const name = `${item.index} ${item.time_ms}`;
-    return !seen.has(name) && seen.add(name);
+    if (!seen.has(name)) return seen.set(name, item);
+    // Only the log of the new path knows that a removal was a rename.
+    if (item.changes.some((/** @type {any} */ each) => each.moved_from)) {
+      Object.assign(seen.get(name), { changes: item.changes, counts: item.counts });
+    }
+    return false;
   });
   if (page.next !== null || !origin) {
     return {
@@ -218,7 +226,7 @@ async function readLog({ path, before, origin, seen = new Set() }, reveals) {
   // After a failure, the button for older writes tries again, and says why.
   const earlier = await readLog(origin, reveals).catch(() => ({ items: [], next: origin }));
   const items = [...page.items, ...earlier.items].sort((a, b) => b.time_ms - a.time_ms);
-  return { kept: page.kept, items, next: earlier.next };
+  return { ...page, items, next: earlier.next };
 }
 
 /**
@@ -270,6 +278,7 @@ function showLog(path, first, done, reveal) {
       try {
         const page = await readLog(next, !reveal);
         view.add(page.items.map(version));
+        older.before(...notesOf(page));
         ({ next } = page);
         older.hidden = !next;
       } catch (error) {
@@ -280,7 +289,7 @@ function showLog(path, first, done, reveal) {
     '.quiet',
   );
   older.hidden = !next;
-  const view = browse(first.items.map(version), older);
+  const view = browse(first.items.map(version), h('div', {}, notesOf(first), older));
 }
 
 /**
@@ -362,7 +371,7 @@ export async function showHistory(path, done, restore, reveals = false) {
   const bare = path.replace(/\/$/, '');
   try {
     const log = await readLog({ path: bare }, reveals);
-    if (log.items.length > 0) showLog(bare, log, done, reveal);
+    if (log.items.length > 0 || log.notes?.length) showLog(bare, log, done, reveal);
     else if (path && path === bare) {
       showShortHistory(
         await get(`history/${path}?limit=100${reveals ? '&reveal' : ''}`),

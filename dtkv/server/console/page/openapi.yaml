@@ -1693,6 +1693,7 @@ components:
       properties:
         kept: {type: boolean, description: False if the path keeps no versions.}
         next: {type: integer, format: int64, nullable: true}
+        notes: {type: array, items: {type: string}, description: 'What the kept versions leave out, such as the writes from before your grant.'}
         next_until: {type: string, nullable: true, description: 'With `since`: pass it as `until` for the older writes.'}
         past_from_ms: {type: integer, format: int64, nullable: true, description: 'With `reach`: the earliest time that one replica of the path can answer for.'}
         now_ms: {type: integer, format: int64, description: 'With `reach`: the time by the clock of the node.'}
