@@ -129,7 +129,7 @@ def test_the_past_outlives_a_mounted_directory(workspace: Workspace) -> None:
         )
         check_equal(
             _run(node, f"diff {top}.db {early}").lines,
-            [f"~ {top}.db.", f"~ {top}.db.host\tfirst\tnew"],
+            [f"~ {top}.db.host\tfirst\tnew"],
         )
         _run(node, f"move-subtree {top}.db --to 2")
         _run(node, f"revert {top} {index}")
