@@ -78,11 +78,14 @@ def test_no_read_shows_a_value_that_was_replaced_too_long_ago(workspace):
             check_equal(Http(node).ask("GET", url).status, 410, url)
     check(SECRET not in node.ctl("log", "app", code=None).text, "the log of the whole past")
     check_equal(node.ctl("get", "--at", indexes[1], "app.same").text, "1", "an unchanged key")
-    ran = node.ctl("watch", paths[1], "--from", indexes[1], "-n", "1", "--previous", code=None)
-    check(ran.code != 0 and SECRET not in ran.text, ran)
+    for start in (indexes[1], "--previous"), (str(int(indexes[1]) - 1),):
+        ran = node.ctl("watch", paths[1], "-n", "1", "--from", *start, code=None)
+        check(ran.code != 0 and SECRET not in ran.text, ran)
+    watched = node.ctl("watch", paths[1], "--from", indexes[1], "-n", "1").text
+    check(paths[1] in watched, f"a watch that shows no old value resumes: {watched}")
     latest = str(node.ctl("put", "app.later", "1", "-o", "json").record()["index"])
     node.ctl("rm", "app.same")
-    watched = node.ctl("watch", "app.same", "--from", latest, "-n", "1").text
+    watched = node.ctl("watch", "app.same", "--from", latest, "-n", "1", "--previous").text
     check("app.same" in watched, f"the removal of an old key is recent: {watched}")
     for moment in indexes[2], then:
         check(SECRET in node.ctl("diff", "kept", moment).text, "kept versions")

@@ -11,7 +11,23 @@ import upgrade_steps
 from lib import Failure, Workspace, check, run
 
 # What has changed on purpose: by today's program, (file, what its test expects, what is right).
-CORRECTED: dict[str, tuple[tuple[str, str, str], ...]] = {"dtctl": (), "dtd": ()}
+CORRECTED: dict[str, tuple[tuple[str, str, str], ...]] = {
+    "dtctl": (
+        (  # The advice is now an undo, which keeps the later write.
+            "removals",
+            'check("LATER" in undo(node, "app.far"), "it warns")',
+            'undo(node, "app.far"), node.ctl("rm", "app.far.new")',
+        ),
+    ),
+    "dtd": (
+        (  # The manual allows new fields in responses.
+            "http_openapi",
+            "import lib\n",
+            "import lib, openapi\nstrict = openapi.strict\n"
+            "openapi.strict = lambda schema: strict({'additionalProperties': True, **schema})\n",
+        ),
+    ),
+}
 
 
 def mixed_build(workspace: Workspace, others: str, **builds: str) -> str:

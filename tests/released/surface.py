@@ -231,7 +231,9 @@ def of_programs(build: str, old_defaults: dict[str, str] | None = None) -> Itera
         for code in re.findall(r"(?<![\w-])(\d+)(?=,| +[a-z])", codes.group(1) if codes else ""):
             yield f"exit {name} {code}"
         words = run(["strings", "-d", program]).text
-        for variable in re.findall(r"^(?:DTCTL|DONGTING)_[A-Z_]+$", words, re.M):
+        for variable in re.findall(
+            r"(?:^|export )((?:DTCTL|DONGTING)_[A-Z_]+)(?:$|=)", words, re.M
+        ):
             yield f"environment {name} {variable}"
     dtctl = _program(build, "dtctl")
     for command in re.findall(

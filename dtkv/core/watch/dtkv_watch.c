@@ -171,8 +171,9 @@ static s_start_t s_find_start (const dtkv_watches_t *self, const watch_stream_t 
 {
     const dtkv_switches_t *switches = &self->view.switches;
     const msgpack_slice_t path = wanted->path;
-    s_start_t start = {wanted->after,
-                       watch_view_oldest (&self->view, stream->who, path, wanted->after), NULL};
+    const watch_asked_t asked = {stream->who, path, wanted->after,
+                                 wanted->filters & WATCH_FILTER_PREVIOUS};
+    s_start_t start = {wanted->after, watch_view_oldest (&self->view, &asked), NULL};
     uint32_t i = dtkv_switches_start (switches, path.data, path.bytes, start.after);
     for (; i < switches->count && !start.until; i++) {
         const dtkv_switch_t *moved = &switches->items[i];

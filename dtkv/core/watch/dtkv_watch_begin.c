@@ -337,9 +337,10 @@ static int s_resume (dtkv_watches_t *self, watch_t *watch, uint64_t after)
         parts->start = part->is_own && part->index < parts->start ? part->index : parts->start;
     }
     const msgpack_slice_t path = {watch->place->path, watch->place->path_bytes};
-    return parts->start < watch_view_oldest (&self->view, watch->stream->who, path, parts->start)
-               ? DTKV_COMPACTED
-               : s_check_way (self, watch);
+    const watch_asked_t asked = {watch->stream->who, path, parts->start,
+                                 watch->filters & WATCH_FILTER_PREVIOUS};
+    return parts->start < watch_view_oldest (&self->view, &asked) ? DTKV_COMPACTED
+                                                                  : s_check_way (self, watch);
 }
 
 int watch_begin_parts (dtkv_watches_t *self, watch_t *watch, const uint64_t *after)

@@ -73,17 +73,35 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
     }
 }
 
-uint64_t watch_view_oldest (const watch_view_t *self, uint64_t who, msgpack_slice_t path,
-                            uint64_t after)
+// The last change that is too old, and has replaced a value which the watch would show; or 0.
+static uint64_t s_last_aged (const watch_view_t *self, const watch_asked_t *asked)
+{
+    const dtkv_history_t *history = &self->mirror.history;
+    const uint64_t first = dtkv_history_find (history, asked->after);
+    for (uint64_t end = dtkv_history_find (history, self->aged_index); end > first; end--) {
+        const dtkv_event_t *event = dtkv_history_at (history, end - 1);
+        if (dtkv_path_is_below (event->path, event->path_bytes, asked->path.data,
+                                asked->path.bytes) &&
+            dtkv_since_hides (self->aged_index, event) &&
+            (asked->has_previous || dtkv_image_modify_index (dtkv_event_before (event),
+                                                             event->before_bytes) > asked->after)) {
+            return event->index;
+        }
+    }
+    return 0;
+}
+
+uint64_t watch_view_oldest (const watch_view_t *self, const watch_asked_t *asked)
 {
     const dtkv_history_t *history = &self->mirror.history;
     const dtkv_since_t since = {
-        dtkv_access_since (&self->access, dtkv_access_who (&self->access, who), path),
+        dtkv_access_since (&self->access, dtkv_access_who (&self->access, asked->who), asked->path),
         self->rules_index, .history = history};
     const uint64_t hidden =
-        dtkv_most (dtkv_since_last (&since, path, after),
-                   dtkv_erasures_last (&self->erasures, history, path, after, NULL));
-    return dtkv_most (dtkv_most (dtkv_history_oldest_watch (history), self->aged_index), hidden);
+        dtkv_most (dtkv_since_last (&since, asked->path, asked->after),
+                   dtkv_erasures_last (&self->erasures, history, asked->path, asked->after, NULL));
+    return dtkv_most (dtkv_most (dtkv_history_oldest_watch (history), hidden),
+                      s_last_aged (self, asked));
 }
 
 // --- the newest event of a path ------------------------------------------------------------------

@@ -37,9 +37,15 @@ void watch_view_clear (watch_view_t *self);
 // Move the contents of the next block into the view, except for its answer.
 void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block);
 
+typedef struct {
+    uint64_t who;
+    msgpack_slice_t path;
+    uint64_t after;
+    bool has_previous; // The client gets the value before each change too.
+} watch_asked_t;
+
 // The lowest after-index that is accepted for a client's watch of a path, as far as `after` is concerned.
-uint64_t watch_view_oldest (const watch_view_t *self, uint64_t who, msgpack_slice_t path,
-                            uint64_t after);
+uint64_t watch_view_oldest (const watch_view_t *self, const watch_asked_t *asked);
 
 // Whether a later entry is known to have changed the same path, or the same entry has undone the
 // event. In a long history, such a change may go unnoticed.
