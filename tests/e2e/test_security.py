@@ -222,6 +222,11 @@ def test_an_encrypted_cluster_without_rules_serves_only_its_admin_socket(
         except urllib.error.HTTPError as error:
             return error.code
 
+    def check_refusal(code: int, detail: str) -> None:
+        check("dtctl access init" in detail, detail)
+        # The node asks again too, and its time can be up while an attempt has no answer yet.
+        check_equal(code, 504 if "the last reply was" in detail else 503, detail)
+
     def check_closed() -> None:
         for command in (["get", "a"], ["put", "a", "2"], ["snapshot", "take"], ["status"]):
             ran = node.ctl("--key", stranger, "-t", "500ms", *command, code=None)
@@ -229,7 +234,13 @@ def test_an_encrypted_cluster_without_rules_serves_only_its_admin_socket(
             check(ran.code in ((6,) if command[0] in ("get", "status") else (6, 7)), ran)
             check("dtctl access init" in ran.err, ran.err)
         check_equal(lib.run([*local, "get", "a"]).text, "1")
-        check_equal(status(f"http://{console}/v1/keys/a"), 503)
+        try:
+            urllib.request.urlopen(
+                urllib.request.Request(f"http://{console}/v1/keys/a", headers=bearer)
+            )
+            check(False, "the console refuses")
+        except urllib.error.HTTPError as error:
+            check_refusal(error.code, error.read().decode())
         check_equal(status(f"http://{metrics}/readyz"), 503)
 
     lib.run([*local, "put", "a", "1"])
@@ -239,10 +250,7 @@ def test_an_encrypted_cluster_without_rules_serves_only_its_admin_socket(
     check_closed()
     for each in (simple, writer):
         reply = each.codec.loads(each.socket.recv())
-        detail = reply["body"]["detail"]
-        check("dtctl access init" in detail, reply)
-        # The node asks again too, and its time can be up while an attempt has no answer yet.
-        check_equal(reply["status"], 504 if "the last reply was" in detail else 503, detail)
+        check_refusal(reply["status"], reply["body"]["detail"])
     admin = os.path.join(workspace.path, "admin.key")
     lib.run([*local, "access", "init", admin, "--cluster", cluster_key])
     check_equal(node.ctl("--key", admin, "get", "a").text, "1")
