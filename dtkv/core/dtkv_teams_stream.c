@@ -11,6 +11,7 @@
 
 #include "dtkv/core/dtkv_teams_stream.h"
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "raft/session/dtkv_helpers.h"
 #include "storage/storage_bytes.h"
@@ -31,6 +32,7 @@ static size_t s_open (dt_buffer_t *out, s_kind_t kind)
 
 static void s_close (dt_buffer_t *out, size_t start)
 {
+    dt_assert (start + HEAD_BYTES <= out->bytes && out->data[start] == DTKV_RECORD_TEAMS);
     bytes_put_u32 (out->data + start + 4, (uint32_t) (out->bytes - start - HEAD_BYTES));
 }
 

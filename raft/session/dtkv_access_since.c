@@ -1,5 +1,6 @@
 #include "raft/session/dtkv_access_since.h"
 
+#include "base/dt_assert.h"
 #include "base/dt_calendar.h"
 #include "base/dt_planted.h"
 #include "raft/session/dtkv_access_text.h"
@@ -148,6 +149,7 @@ static uint64_t s_usual_ms (const s_timed_t *lines, size_t count)
 void dtkv_access_stamp (const dtkv_access_t *self, const dtkv_rule_t *written,
                         const dtkv_rule_reading_t *reading, uint64_t now_ms, dt_buffer_t *out)
 {
+    dt_assert (out->bytes == 0);
     // First read the rule as if all of it were new.
     dt_buffer_t unlimited = {}, text = {}, collected = {};
     s_sort_lines (written->text, out, &unlimited);

@@ -311,7 +311,7 @@ def test_a_revert_of_the_rules_brings_back_grants_but_no_credentials(workspace: 
         guarded.ask(ann, "put", "a", "1")
         check(token not in guarded.admin("get", "@access.who.ann").text, "the token stays out")
         check(guarded.ask(bob, "put", "b", "1", code=None).code != 0, "bob's key stays out")
-        check("all b" in guarded.admin("get", "@access.who.bob").lines, "his grant is back")
+        check("all b" in guarded.admin("get", "@access.who.bob").lines, "the grant is back")
         guarded.admin("get", "@access.who.anyone", code=3)
     said = guarded.ask_locally(1, "revert", "@access", "1", code=4).err
     check("would let every client in" in said, said)

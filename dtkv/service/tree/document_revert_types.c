@@ -609,7 +609,7 @@ static bool s_spare (document_revert_t *revert, document_revert_change_t *change
     return !is_edited || dtkv_bytes_compare (now.data, now.bytes, after.data, after.bytes) != 0;
 }
 
-// A directory that an undo removes may have lost all its types since, which is no difference.
+// A directory that an undo removes may have lost all its types since. That is not a conflict.
 static void s_note_untyped (document_revert_t *self)
 {
     json_t *states = self->undo.states;
