@@ -4,6 +4,7 @@ import base64
 import json
 import os
 import pathlib
+import shutil
 import time
 import urllib.error
 import urllib.request
@@ -95,7 +96,9 @@ def test_each_kind_of_kept_backup_verifies_and_restores(workspace: Workspace) ->
     kept.unpack(workspace)
     folder = os.path.join(workspace.path, kept_cluster.FOLDER)
     for name in kept_cluster.BACKUPS:
-        backup = [os.path.join(folder, name)]
+        alone = os.path.join(workspace.path, f"only-{name}")  # A restore reads its neighbours too.
+        os.mkdir(alone)
+        backup = [shutil.move(os.path.join(folder, name), alone)]
         if name.endswith("-encrypted"):
             backup += ["--decrypt-with", os.path.join(folder, "backup.key")]
         said = run([workspace.program("dtctl"), "snapshot", "status", *backup]).text
@@ -107,6 +110,18 @@ def test_each_kind_of_kept_backup_verifies_and_restores(workspace: Workspace) ->
         if name not in kept_cluster.WITHOUT_MESSAGES:
             check_equal(node.ctl("read", "topic").out, PRODUCED, name)
         node.kill()
+
+
+def test_a_restore_reads_the_later_kept_backups_for_revocations(workspace: Workspace) -> None:
+    kept.unpack(workspace)
+    folder = os.path.join(workspace.path, kept_cluster.FOLDER)
+    restore = [workspace.program("dtd"), "--restore", os.path.join(folder, "keys"), "--data-dir"]
+    said = run([*restore, os.path.join(workspace.path, "refused")], code=1).err
+    check("messages-encrypted may show" in said and "--decrypt-with" in said, said)
+    node = workspace.node("restored", start=False)
+    run([*restore, node.data_dir, "--decrypt-with", os.path.join(folder, "backup.key")])
+    node.start().endpoint = admin_socket(node)
+    check_equal(node.ctl("get", "app.port").text, "8080")
 
 
 def test_render_starts_from_the_kept_cache(workspace: Workspace) -> None:
