@@ -32,6 +32,7 @@ endforeach ()
 dt_test (test_sim_time SOURCES test_sim_time.c LINK dt_sim_few)
 dt_test (test_sim_backup_memory SOURCES test_sim_backup_memory.c LINK dt_sim_few)
 dt_test (test_sim_late_open SOURCES test_sim_late_open.c LINK dt_sim_few)
+dt_test (test_sim_first_group SOURCES test_sim_first_group.c LINK dt_sim_few)
 dt_test (test_sim_spread SOURCES test_sim_spread.c LINK dt_sim_few)
 dt_test (test_sim_unloadable
     SOURCES test_sim_unloadable.c sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/dtkv_snapshot.c

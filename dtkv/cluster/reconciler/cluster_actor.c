@@ -19,16 +19,31 @@ fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument)
     return fiber_start (fiber_group_of (fiber_self ()), name, fn, argument, NULL);
 }
 
+// The first group as the settings or the rules name it. False if that is not known yet.
+static bool s_named_group (const cluster_actor_t *self, uint32_t *group)
+{
+    rules_version_t rules = {.group = self->first_group};
+    const bool is_known = self->first_group != 0 || cluster_actor_rules (self, &rules);
+    *group = rules.group;
+    return is_known;
+}
+
+uint32_t cluster_actor_left_group (const cluster_actor_t *self)
+{
+    uint32_t group;
+    const group_entry_t *entry =
+        s_named_group (self, &group) ? group_catalog_find (self->options.catalog, group) : NULL;
+    return entry && entry->state == GROUP_REMOVED ? group : 0;
+}
+
 uint32_t cluster_actor_first_group (const cluster_actor_t *self)
 {
-    rules_version_t rules = {0};
-    if (self->first_group == 0 && !cluster_actor_rules (self, &rules)) {
+    uint32_t group;
+    if (!s_named_group (self, &group)) {
         return 0;
     }
-    uint32_t group = self->first_group ? self->first_group : rules.group;
     // If that group is gone, or the founders began without groups, the lowest one stands in.
-    const group_entry_t *entry = group_catalog_find (self->options.catalog, group);
-    if (group == 0 || (entry && entry->state == GROUP_REMOVED)) {
+    if (group == 0 || cluster_actor_left_group (self) != 0) {
         uint32_t count;
         uint32_t *hosted = raft_node_taking_part (self->node, &count);
         group = count > 0 ? hosted[0] : 0;

@@ -123,6 +123,9 @@ struct cluster_actor {
 fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument);
 // The first group as far as this node knows; 0 if it does not.
 uint32_t cluster_actor_first_group (const cluster_actor_t *self);
+
+// The first group if this node has removed its replica of it, and otherwise 0.
+uint32_t cluster_actor_left_group (const cluster_actor_t *self);
 // Send a message or a request. The result is the reply's code, or the error of raft_calls.h if there is
 // no reply. `reply` may be NULL, and so may the body of a request.
 int cluster_actor_send (cluster_actor_t *self, uint32_t node_id, cluster_message_t message,

@@ -199,6 +199,7 @@ static void s_run_plans (void *argument)
 static void s_become_ready (reconciler_t *self)
 {
     self->is_ready = true;
+    self->is_dirty |= self->view.first_group == 0;
     self->actor->failed_terms = 0;
     dt_log_info (self->actor->env, CLUSTER_LOG_PART, "this node is the reconciler of the cluster");
     s_summarize (self);
@@ -206,6 +207,16 @@ static void s_become_ready (reconciler_t *self)
     if (!self->plans_fiber) {
         reconciler_end (self);
     }
+}
+
+// Only the reports of all nodes tell whether a first group that this node has left is gone.
+static uint32_t s_first_group (const reconciler_t *self, const cluster_catalog_t *draft)
+{
+    const uint32_t left = cluster_actor_left_group (self->actor);
+    if (left != 0 && cluster_catalog_group (draft, left)) {
+        return left;
+    }
+    return left == 0 || self->is_ready ? cluster_actor_first_group (self->actor) : 0;
 }
 
 static bool s_fold (void *argument, cluster_catalog_t *draft)
@@ -238,7 +249,7 @@ static bool s_fold (void *argument, cluster_catalog_t *draft)
         self->round_suspect = s_begin_round (self);
     }
     if (draft->first_group == 0) {
-        draft->first_group = cluster_actor_first_group (actor);
+        draft->first_group = s_first_group (self, draft);
     }
     return true;
 }
@@ -303,7 +314,7 @@ static int s_seed (reconciler_t *self, cluster_catalog_t *draft)
                                       .cluster_id = actor->options.cluster_id,
                                       .generation = self->generation,
                                       .founding_id = actor->env->entropy (actor->env),
-                                      .first_group = cluster_actor_first_group (actor),
+                                      .first_group = s_first_group (self, draft),
                                       .now_ms = (uint64_t) actor->env->wall_ms (actor->env),
                                   });
     return 0;
