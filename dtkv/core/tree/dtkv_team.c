@@ -101,9 +101,6 @@ dtkv_team_history_t *dtkv_team_history (dtkv_team_t *self, const dtkv_team_space
 void dtkv_team_note_write (dtkv_team_t *self, dtkv_focus_write_t write)
 {
     dtkv_team_history_t *history = self->history;
-    const dtkv_history_t *events = &history->events;
-    write.index =
-        events->first < events->next ? dtkv_history_at (events, events->next - 1)->index : 0;
     if (write.index > history->noted_index) {
         history->noted_index = write.index;
         dtkv_focus_note (&history->writes, &write);

@@ -35,7 +35,8 @@ typedef struct {
     uint64_t counted_bytes; // In the budget.
     uint64_t noted_index;   // Of the last entry in `writes`.
     uint64_t read_ms;       // The wall time of the last read.
-    uint64_t entry_bytes;   // Of the events of the current entry.
+    uint64_t entry_bytes;   // Of the events of the current entry,
+    uint64_t entry_index; // and their index. The events bypass the cache, so reading them is slow.
 } dtkv_team_history_t;
 
 typedef struct {
@@ -62,7 +63,7 @@ static inline bool dtkv_team_has_overflowed (const dtkv_team_t *self)
     return self->history && self->history->entry_bytes > self->history->quota_bytes;
 }
 
-// Note who has made the last events, unless that is known. The write's index is ignored.
+// Note who has made the last events, unless that is known.
 void dtkv_team_note_write (dtkv_team_t *self, dtkv_focus_write_t write);
 
 // Drop the events up to an index, whose state was current at the given time. An earlier start is ignored.

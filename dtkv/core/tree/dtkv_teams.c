@@ -150,6 +150,7 @@ void dtkv_teams_end (dtkv_teams_t *self, uint64_t index, const dtkv_node_t *afte
         }
         const size_t bytes = dtkv_history_end (&team->history->events, index, after);
         team->history->entry_bytes += bytes;
+        team->history->entry_index = index;
         s_append (&self->events, team);
         if (self->tree->undo) {
             self->tree->undo->team_events++;
@@ -243,6 +244,7 @@ void dtkv_teams_note_write (dtkv_teams_t *self, dtkv_focus_write_t write)
 {
     s_list_t events = s_list (&self->events);
     for (dtkv_team_t *team; (team = s_next (&events));) {
+        write.index = team->history->entry_index;
         dtkv_team_note_write (team, write);
     }
 }
