@@ -63,8 +63,8 @@ bool dtkv_access_text_next (dtkv_access_text_t *self, const dtkv_limits_t *limit
 // The part of a value before its first line that begins with `since`.
 msgpack_slice_t dtkv_access_text_head (msgpack_slice_t value);
 
-// Append a value with the lines of narrow verbs moved to the end of that part, because versions up to
-// 0.3.0 ignore all that follows such a line. Its size stays the same.
+// Append a value with the lines of narrow verbs moved to the end of that part, as the state machine
+// has always done for its copy of the rules. Replicas must agree on that copy. Its size stays the same.
 void dtkv_access_text_order (msgpack_slice_t value, dt_buffer_t *out);
 
 // The verb for a right, as people write it.

@@ -119,10 +119,6 @@ bool access_rule_add (access_rule_t *self, const char *line)
     }
     dt_buffer_append (text, "\n", text->bytes > 0 && text->data[text->bytes - 1] != '\n');
     dt_buffer_append (text, line, strlen (line));
-    dt_buffer_t ordered = {0}; // An older dtctl then still understands all other lines.
-    dtkv_access_text_order ((msgpack_slice_t){text->data, text->bytes}, &ordered);
-    dt_buffer_deinit (text);
-    *text = ordered;
     return true;
 }
 

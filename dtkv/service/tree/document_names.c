@@ -11,6 +11,28 @@
 #include "transport/protocol/protocol_past.h"
 #include "transport/protocol/protocol_stamp.h"
 
+void document_renames_add (void *list, const document_rename_t *rename)
+{
+    json_array_append_new (
+        list,
+        json_pack ("[o, o, b]", json_stringn_nocheck (rename->from.data, rename->from.bytes),
+                   json_stringn_nocheck (rename->to.bytes ? rename->to.data : "", rename->to.bytes),
+                   rename->is_there));
+}
+
+static dt_bytes_t s_name (const json_t *rename, size_t which)
+{
+    const json_t *name = json_array_get (rename, which);
+    return dt_bytes (json_string_value (name), json_string_length (name));
+}
+
+document_rename_t document_renames_at (const json_t *list, size_t at)
+{
+    const json_t *rename = json_array_get (list, at);
+    return (document_rename_t){s_name (rename, 0), s_name (rename, 1),
+                               json_is_true (json_array_get (rename, 2))};
+}
+
 // --- kept versions -------------------------------------------------------------------------------
 
 static int s_ask_kept (service_caller_t *caller, dt_bytes_t top, dt_versions_cursor_t cursor,
@@ -73,22 +95,14 @@ int document_names_each_kept (service_caller_t *caller, dt_bytes_t top, document
 
 // --- the retained past ---------------------------------------------------------------------------
 
-static void s_add_rename (void *renames, const document_rename_t *rename)
-{
-    json_array_append_new (
-        renames,
-        json_pack ("[o, o, b]", json_stringn_nocheck (rename->from.data, rename->from.bytes),
-                   json_stringn_nocheck (rename->to.bytes ? rename->to.data : "", rename->to.bytes),
-                   rename->is_there));
-}
-
 static void s_take_renames (void *renames, const dt_result_t *reply)
 {
     dt_iterator_t items = {};
     (void) dt_result_diff (reply, &items, nullptr);
     for (dt_diff_item_t item; dt_diff_item_next (&items, &item);) {
         if (!document_is_types (item.path)) {
-            s_add_rename (renames, &(document_rename_t){item.path, item.before.value, false});
+            document_renames_add (renames,
+                                  &(document_rename_t){item.path, item.before.value, false});
         }
     }
 }
@@ -144,12 +158,6 @@ static int s_list_team_renames (service_caller_t *caller, dt_bytes_t path, json_
 }
 
 // --- following them ------------------------------------------------------------------------------
-
-static dt_bytes_t s_name (const json_t *rename, size_t which)
-{
-    const json_t *name = json_array_get (rename, which);
-    return dt_bytes (json_string_value (name), json_string_length (name));
-}
 
 // If one end of a rename is `path`, or above or below it, set what that is called at the other end. `end` is 0
 // for the old name and 1 for the new one. The name is empty if the caller may not read it.
@@ -217,15 +225,14 @@ static void s_find_lost (service_caller_t *caller, const json_t *renames, size_t
     enum { LOOKUPS_MAX = 100 };
     json_t *sources = nullptr;
     for (size_t i = 0; i < json_array_size (renames); i++) {
-        document_map_set (&sources, s_name (json_array_get (renames, i), 0), json_true ());
+        document_map_set (&sources, document_renames_at (renames, i).from, json_true ());
     }
     for (size_t i = first, lookups = 0; i < json_array_size (renames); i++) {
-        const json_t *rename = json_array_get (renames, i);
-        const dt_bytes_t from = s_name (rename, 0), to = s_name (rename, 1);
-        if (to.bytes > 0 && json_is_false (json_array_get (rename, 2)) &&
-            !s_is_covered (sources, to) && !s_is_covered (self->others, from) &&
-            lookups++ < LOOKUPS_MAX && s_has_vanished (caller, to)) {
-            document_map_set (&self->lost, from, json_true ());
+        const document_rename_t rename = document_renames_at (renames, i);
+        if (rename.to.bytes > 0 && !rename.is_there && !s_is_covered (sources, rename.to) &&
+            !s_is_covered (self->others, rename.from) && lookups++ < LOOKUPS_MAX &&
+            s_has_vanished (caller, rename.to)) {
+            document_map_set (&self->lost, rename.from, json_true ());
         }
     }
     json_decref (sources);
@@ -239,7 +246,7 @@ bool document_names_find (service_caller_t *caller, dt_bytes_t path, document_na
     bool is_whole = s_list_renames (caller, top, 1, renames) == DT_SUCCESS;
     is_whole &= s_list_team_renames (caller, path, renames) == DT_SUCCESS;
     const size_t first_kept = json_array_size (renames);
-    is_whole &= document_names_each_kept (caller, top, s_add_rename, renames) == DT_SUCCESS;
+    is_whole &= document_names_each_kept (caller, top, document_renames_add, renames) == DT_SUCCESS;
     is_whole &= s_follow (renames, 1, path, names);
     is_whole &= s_follow (renames, 0, path, &later);
     (void) json_object_update (*names, later);

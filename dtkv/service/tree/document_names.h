@@ -15,6 +15,10 @@ typedef struct {
 
 typedef void (document_rename_fn) (void *user, const document_rename_t *rename);
 
+// Keep renames in a JSON array. What is read from it is borrowed.
+document_rename_fn document_renames_add;
+document_rename_t document_renames_at (const json_t *list, size_t at);
+
 // Visit the kept renames from or to a path at or below `top`, in all groups. Some may come twice. Returns a code
 // of the client, and reports nothing.
 int document_names_each_kept (service_caller_t *caller, dt_bytes_t top, document_rename_fn *each,

@@ -1,5 +1,6 @@
 // Finds the former names of secrets, where the log of kept versions does not show them.
 
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_names.h"
 #include "dtkv/service/tree/document_secrets.h"
@@ -13,13 +14,6 @@ typedef struct {
     size_t others_count;
     json_t *found; // Owned: the former names of secrets, each with whether the mark is certain.
 } s_search_t;
-
-static bool s_is_below (dt_bytes_t path, dt_bytes_t top)
-{
-    return top.bytes == 0 ||
-           (path.bytes >= top.bytes && memcmp (path.data, top.data, top.bytes) == 0 &&
-            (path.bytes == top.bytes || ((const char *) path.data)[top.bytes] == '.'));
-}
 
 // The new name of the directory that was renamed, or else of the key.
 static dt_bytes_t s_renamed_top (dt_bytes_t from, dt_bytes_t to)
@@ -39,7 +33,7 @@ static document_secrets_t *s_other_view (s_search_t *self, dt_bytes_t top, dt_by
 {
     const document_secrets_t *own = self->secrets;
     for (size_t i = 0; i < self->others_count; i++) {
-        if (s_is_below (to, self->others[i].top)) {
+        if (client_path_is_within (to, self->others[i].top)) {
             return &self->others[i];
         }
     }
@@ -62,7 +56,7 @@ static document_secrets_t *s_view_of (s_search_t *self, dt_bytes_t to, void *sou
     if (to.bytes == 0) {
         return NULL;
     }
-    if (s_is_below (to, own->top) || json_is_true (json_object_iter_value (source))) {
+    if (client_path_is_within (to, own->top) || json_is_true (json_object_iter_value (source))) {
         return own;
     }
     document_secrets_t *other =
@@ -127,20 +121,11 @@ static void s_note_departure (void *user, const document_rename_t *rename)
 {
     s_search_t *self = user;
     const dt_bytes_t top = self->secrets->top;
-    if (s_is_below (rename->from, top) &&
-        (rename->to.bytes == 0 || !s_is_below (rename->to, top))) {
-        json_array_append_new (
-            self->found,
-            json_pack ("[o, o, b]", json_stringn_nocheck (rename->from.data, rename->from.bytes),
-                       json_stringn_nocheck (rename->to.data, rename->to.bytes), rename->is_there));
+    if (client_path_is_within (rename->from, top) &&
+        (rename->to.bytes == 0 || !client_path_is_within (rename->to, top))) {
+        document_renames_add (self->found, rename);
         document_secrets_want (self->secrets, rename->to);
     }
-}
-
-static dt_bytes_t s_name_at (const json_t *departure, size_t at)
-{
-    const json_t *name = json_array_get (departure, at);
-    return dt_bytes (json_string_value (name), json_string_length (name));
 }
 
 // A view that knows the marks of a key which has gone from its new place too; or NULL. That of the directory
@@ -148,7 +133,7 @@ static dt_bytes_t s_name_at (const json_t *departure, size_t at)
 static document_secrets_t *s_kept_view (s_search_t *self, dt_bytes_t from, dt_bytes_t to)
 {
     dt_bytes_t top = to;
-    while (!s_is_below (from, top)) {
+    while (!client_path_is_within (from, top)) {
         top = document_directory (document_prefix (top));
     }
     document_secrets_t *view = top.bytes > 0 ? s_other_view (self, top, to) : nullptr;
@@ -165,13 +150,12 @@ void document_secrets_follow_departures (document_secrets_t *self)
     self->is_blind |=
         service_may_pass (document_names_each_kept (caller, self->top, s_note_departure, &search));
     for (size_t i = 0, lookups = 0; i < json_array_size (search.found); i++) {
-        const json_t *departure = json_array_get (search.found, i);
-        const dt_bytes_t to = s_name_at (departure, 1);
+        const document_rename_t departure = document_renames_at (search.found, i);
+        const dt_bytes_t from = departure.from, to = departure.to;
         const dt_call_options_t options = caller->options (caller, DT_NO_VALUES);
-        const bool exists = json_is_true (json_array_get (departure, 2)) ||
+        const bool exists = departure.is_there ||
                             (to.bytes > 0 && lookups++ < LOOKUPS_MAX &&
                              dt_client_get (caller->client, to, &options, nullptr) == DT_SUCCESS);
-        const dt_bytes_t from = s_name_at (departure, 0);
         document_secrets_t *view = exists ? self : s_kept_view (&search, from, to);
         if (!view || document_secrets_has (view, to)) {
             document_secrets_assume (self, from, view && document_secrets_is_certain (view));
