@@ -51,6 +51,7 @@ def outlast_unmounting(workspace, below):
 
             node.stop()
             lib.run(unmount)
+            node.settings["backup_dir"] = f"{folder}/"  # It is the same directory.
             node.start()
             await_alarms(node, 1)
             check_equal(os.listdir(point), [], "what is below the mount point")

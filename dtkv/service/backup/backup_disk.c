@@ -61,6 +61,20 @@ static int s_transfer (const backup_disk_t *self, bool saves, dt_buffer_t *recor
     return rc;
 }
 
+// The setting may be spelt in another way than it was.
+static bool s_is_same_path (msgpack_slice_t former, const char *setting)
+{
+    dt_buffer_t text = {};
+    dt_buffer_printf (&text, "%.*s%c", (int) former.bytes, (const char *) former.data, 0);
+    char *one = dt_path_resolve ((const char *) text.data), *other = dt_path_resolve (setting);
+    const bool is_same = strcmp ((const char *) text.data, setting) == 0 ||
+                         (one && other && strcmp (one, other) == 0);
+    free (one);
+    free (other);
+    dt_buffer_deinit (&text);
+    return is_same;
+}
+
 // The file is read each time, because the operator removes it to accept another disk.
 static void s_load (backup_disk_t *self)
 {
@@ -73,8 +87,7 @@ static void s_load (backup_disk_t *self)
     backup_place_t place = {.inode = msgpack_cursor_uint (&cursor)};
     place.depth = msgpack_cursor_uint (&cursor);
     place.apart = msgpack_cursor_uint (&cursor);
-    if (rc == 0 && cursor.rc == 0 && setting.bytes == strlen (self->setting) &&
-        memcmp (setting.data, self->setting, setting.bytes) == 0) {
+    if (rc == 0 && cursor.rc == 0 && s_is_same_path (setting, self->setting)) {
         self->known = place;
         self->is_saved = true;
     } else if (rc == DT_ERR_NOT_FOUND) {
