@@ -120,6 +120,24 @@ def test_a_team_erases_the_former_names_too(workspace: Workspace) -> None:
     guarded.admin("get", "shop.b.gone", "--at", index, code=1)
 
 
+def test_an_erasure_follows_a_rename_that_was_taken_back(workspace: Workspace) -> None:
+    node = workspace.node()
+    node.ctl("versions", "kept", "--count", "9")
+    for top in "kept", "plain":
+        node.ctl("put", "-p", f"{top}.pw", "another key")
+        other = str(node.ctl("mv", f"{top}.pw", f"{top}.other", "-o", "json").record()["index"])
+        node.ctl("put", f"{top}.other", "lives on")
+        node.ctl("put", f"{top}.pw", SECRET)
+        index = str(node.ctl("mv", f"{top}.pw", f"{top}.oops", "-o", "json").record()["index"])
+        node.ctl("revert", top, index, "--undo")
+        node.ctl("mv", f"{top}.pw", f"{top}.password")
+        node.ctl("put", f"{top}.password", "new")
+        node.ctl("forget", "--versions", f"{top}.password", "--hide-only")
+        for read in f"log {top} --reveal", f"get {top}.oops --at {index}":
+            check(SECRET not in node.ctl(*read.split(), code=None).text, read)
+        check_equal(node.ctl("get", f"{top}.other", "--at", other).text, "another key")
+
+
 def test_an_operator_chooses_between_hiding_and_ending_all_pasts(workspace: Workspace) -> None:
     node = workspace.node()
     node.ctl("versions", "app", "--count", "5")

@@ -218,6 +218,49 @@ static bool s_has_vanished (service_caller_t *caller, dt_bytes_t path)
                                    nullptr) == DT_NOT_FOUND;
 }
 
+static bool s_is_any_there (service_caller_t *caller, json_t *names)
+{
+    bool is_there = false;
+    for (void *at = json_object_iter (names); at && !is_there;
+         at = json_object_iter_next (names, at)) {
+        const dt_call_options_t options = caller->options (caller, DT_NO_VALUES);
+        const int code = dt_client_get (caller->client, document_map_name (at), &options, nullptr);
+        is_there = code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR;
+    }
+    return is_there;
+}
+
+// A revert takes a rename back by a removal and a put. So if a key has left a former name and is gone, it may
+// be this one, which has returned and was renamed again.
+static bool s_follow_returns (service_caller_t *caller, const json_t *renames, dt_bytes_t path,
+                              json_t **names)
+{
+    json_t *former = json_copy (*names);
+    dt_buffer_t buffer = {};
+    bool is_whole = true;
+    for (void *at = json_object_iter (former); at; at = json_object_iter_next (former, at)) {
+        for (size_t i = 0; i < json_array_size (renames); i++) {
+            const bool has_left =
+                s_other_name (json_array_get (renames, i), 0, document_map_name (at), &buffer);
+            const dt_bytes_t name = dt_bytes (buffer.data, buffer.bytes);
+            if (!has_left || name.bytes == 0 || s_is_covered (*names, name) ||
+                client_path_is_within (name, path)) {
+                continue;
+            }
+            json_t *later = nullptr;
+            is_whole &= s_follow (renames, 0, name, &later);
+            document_map_set (&later, name, json_true ());
+            if (!s_is_any_there (caller, later)) {
+                (void) json_object_update (*names, later);
+            }
+            json_decref (later);
+        }
+    }
+    dt_buffer_deinit (&buffer);
+    json_decref (former);
+    return is_whole;
+}
+
 // The renames from `first` on are those of kept versions, which outlast the knowledge of later ones.
 static void s_find_lost (service_caller_t *caller, const json_t *renames, size_t first,
                          document_names_t *self)
@@ -248,6 +291,7 @@ bool document_names_find (service_caller_t *caller, dt_bytes_t path, document_na
     const size_t first_kept = json_array_size (renames);
     is_whole &= document_names_each_kept (caller, top, document_renames_add, renames) == DT_SUCCESS;
     is_whole &= s_follow (renames, 1, path, names);
+    is_whole &= s_follow_returns (caller, renames, path, names);
     is_whole &= s_follow (renames, 0, path, &later);
     (void) json_object_update (*names, later);
     s_find_lost (caller, renames, first_kept, found);

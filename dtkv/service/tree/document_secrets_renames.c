@@ -89,6 +89,27 @@ static void s_spread (s_search_t *self, dt_bytes_t path, bool is_certain)
     json_decref (waiting);
 }
 
+// A revert takes a rename back by a removal and a put. So a name that is gone may have held the key that is
+// now a secret under its former name. Returns whether that is so for a further name.
+static bool s_follow_returns (document_secrets_t *self, json_t **returned)
+{
+    const size_t known = json_object_size (*returned);
+    json_t *renames = self->renames;
+    for (void *at = json_object_iter (renames); at; at = json_object_iter_next (renames, at)) {
+        json_t *sources = json_object_iter_value (at);
+        const dt_bytes_t to = document_map_name (at);
+        for (void *from = json_object_iter (sources); from && !document_map_get (*returned, to);
+             from = json_object_iter_next (sources, from)) {
+            if (to.bytes > 0 && json_is_false (json_object_iter_value (from)) &&
+                document_secrets_has (self, document_map_name (from))) {
+                document_map_set (returned, to, json_true ());
+                document_secrets_assume (self, to, false);
+            }
+        }
+    }
+    return json_object_size (*returned) > known;
+}
+
 void document_secrets_follow_renames (document_secrets_t *self)
 {
     s_search_t search = {.secrets = self};
@@ -109,6 +130,10 @@ void document_secrets_follow_renames (document_secrets_t *self)
         document_secrets_assume (self, document_map_name (at),
                                  json_is_true (json_object_iter_value (at)));
     }
+    json_t *returned = nullptr;
+    while (s_follow_returns (self, &returned)) {
+    }
+    json_decref (returned);
     json_decref (found);
     for (size_t i = 0; i < search.others_count; i++) {
         document_secrets_deinit (&search.others[i]);
