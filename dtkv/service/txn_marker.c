@@ -121,6 +121,12 @@ dt_txn_t *txn_marker_void (dt_bytes_t path, dt_bytes_t value)
     return txn;
 }
 
+bool txn_marker_is_void (dt_bytes_t value)
+{
+    static const char voided[TXN_DIGEST_DIGITS + 1] = "00000000000000000000000000000000";
+    return value.bytes == TXN_DIGEST_DIGITS && memcmp (value.data, voided, value.bytes) == 0;
+}
+
 static bool s_fits (dt_bytes_t value, const char *form, size_t bytes)
 {
     bool fits = value.bytes == bytes;

@@ -60,6 +60,9 @@ dt_txn_t *txn_marker_add_results (const txn_marker_t *self, txn_mark_kind_t kind
 // number and its expiry.
 dt_txn_t *txn_marker_void (dt_bytes_t path, dt_bytes_t value);
 
+// Whether that has been done to a marker without a number.
+bool txn_marker_is_void (dt_bytes_t value);
+
 typedef enum {
     TXN_NUMBER_FREE,
     TXN_NUMBER_OWN,   // By a copy of this request. *mark is its outcome.

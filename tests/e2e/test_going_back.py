@@ -177,7 +177,7 @@ def fences_rise(story):
 
 
 def repetition_is_refused(story):
-    story.api()(409, "POST transaction", PAYMENT)
+    check_equal(story.api()(409, "POST transaction", PAYMENT)["outcome"], "unknown")
 
 
 def repetition_takes_effect(story):
@@ -244,6 +244,25 @@ def test_a_copy_voids_markers_only_if_it_overwrites_something(workspace):
     story.api()(409, "POST transaction", in_copy)
 
 
+def test_going_back_over_a_rotation_keeps_the_new_key(workspace):
+    story = story_of_one_node(workspace)
+    story.do("backup", "save", story.folder / "monday")
+    began, new = moment_now(), Path(workspace.path, "new.key")
+    story.do("key", "new", new, "--cluster", story.key)
+    story.do("access", "add", "ci", new)
+    story.do("token", "revoke", "ci", "deploy")
+    story.do("access", "revoke", "ci", "key", story.key)
+    for way in (
+        ("revert", "@access", began, "--undo", "--to", moment_now()),
+        ("revert", "@access", began),
+        ("backup", "restore", story.folder / "monday", "@access", "--yes"),
+    ):
+        check("present client keys" in story.do(*way).err, way)
+        story.do("--key", new, "get", "shop.paid")
+        key_stays_revoked(story)
+        token_stays_revoked(story)
+
+
 # --- what only restores of a cluster have ---------------------------------------------------------------
 
 
@@ -271,6 +290,35 @@ def test_a_later_backup_that_is_encrypted_needs_its_key(workspace):
     said = story.restore(story.folder / "monday", "--decrypt-with", str(key))
     check("not used" not in said, said)
     key_stays_revoked(story)
+
+
+def test_a_second_restore_keeps_the_revocations_of_both_clusters(workspace):
+    story = story_of_one_node(workspace)
+    story.do("backup", "save", story.folder / "monday")
+    story.do("token", "revoke", "ci", "deploy")
+    story.do("backup", "save", story.folder / "tuesday")
+    alone = Path(workspace.directory("alone"), "monday")
+    story.restore(shutil.copytree(story.folder / "monday", alone))
+    story.do("access", "revoke", "ci", "key", story.key, "--keep-others")
+    story.do("backup", "save", story.folder / "wednesday")
+    story.restore(story.folder / "monday")
+    key_stays_revoked(story)
+    token_stays_revoked(story)
+
+
+def test_a_foreign_restored_cluster_revokes_nothing(workspace):
+    story = story_of_one_node(workspace)
+    story.do("backup", "save", story.folder / "monday")
+    elsewhere = lib.Workspace(workspace.build)
+    try:
+        stranger = story_of_one_node(elsewhere)
+        stranger.do("backup", "save", stranger.folder / "own")
+        stranger.restore(stranger.folder / "own")
+        stranger.do("backup", "save", story.folder / "foreign")
+    finally:
+        elsewhere.close(failed=False)
+    story.restore(story.folder / "monday")
+    story.do("--key", story.key, "get", "shop.paid")
 
 
 def etcd_users(name):

@@ -2,6 +2,7 @@
 
 #include <sys/param.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_moment_posix.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
@@ -9,6 +10,7 @@
 #include "dtkv/server/restore/node_restore.h"
 #include "dtkv/service/backup/backup_revoked.h"
 #include "dtkv/service/tree/document_etcd_users.h"
+#include "raft/session/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 
 static const char s_part[] = "restore"; // In log lines.
@@ -23,9 +25,16 @@ void node_restore_forward_init (node_restore_forward_t *self, const backup_reade
     }
 }
 
+static void s_drop_rules (node_restore_forward_t *self)
+{
+    while (self->rules_count > 0) {
+        dtkv_access_deinit (&self->rules[--self->rules_count]);
+    }
+}
+
 void node_restore_forward_deinit (node_restore_forward_t *self)
 {
-    dtkv_access_deinit (&self->rules);
+    s_drop_rules (self);
     backup_later_close (&self->later);
 }
 
@@ -35,6 +44,7 @@ void node_restore_forward_deinit (node_restore_forward_t *self)
 typedef struct {
     node_restore_forward_t *forward;
     dtkv_tree_t *tree;
+    bool is_at_heir;   // The later state is that of a restored cluster, which may be a foreign one.
     dt_buffer_t users; // The paths of the keys with etcd's users, as a run of bins.
     dt_buffer_t edits; // A run of paths, each followed by its new value, or by nil for a removal.
 } s_work_t;
@@ -55,17 +65,32 @@ static void s_look_later (s_work_t *self, uint32_t group, backup_visit_fn *visit
     node_restore_forward_t *forward = self->forward;
     forward->has_credentials = true;
     if (forward->later.restored) {
-        const uint64_t known_ms = backup_later_visit (&forward->later, group, visit, self);
+        self->is_at_heir = false;
+        const uint64_t known_ms = backup_later_visit (&forward->later, group, false, visit, self);
+        self->is_at_heir = true;
+        (void) backup_later_visit (&forward->later, group, true, visit, self);
         forward->known_ms = forward->known_ms ? MIN (forward->known_ms, known_ms) : known_ms;
     }
+}
+
+// As dtkv_access_differs_fn. Stops at a principal that still has one of its keys in the later rules.
+static bool s_is_foreign (void *later_rules, dtkv_access_rule_t *, dtkv_access_rule_t *rule)
+{
+    const dtkv_access_rule_t *later = dtkv_access_find (later_rules, &rule->written);
+    return !later || !backup_shares_credential (rule->written.text, later->written.text);
 }
 
 static void s_take_rules (void *context, const dtkv_store_t *store, uint64_t wall_ms)
 {
     (void) wall_ms;
     const s_work_t *self = context;
-    if (dtkv_store_own_access (store)->source == 0) {
-        dtkv_access_copy (&self->forward->rules, dtkv_store_own_access (store));
+    node_restore_forward_t *forward = self->forward;
+    dtkv_access_t later = *dtkv_store_own_access (store); // It is borrowed.
+    if (later.source == 0 && later.in_force &&
+        !(self->is_at_heir && dtkv_access_map_compare (nullptr, self->tree->access->rules,
+                                                       DTKV_NUMBERS_ALL, s_is_foreign, &later))) {
+        dt_assert (forward->rules_count < sizeof forward->rules / sizeof later);
+        dtkv_access_copy (&forward->rules[forward->rules_count++], &later);
     }
 }
 
@@ -75,11 +100,21 @@ static void s_plan_principal (s_work_t *self, msgpack_slice_t path, const dtkv_n
     if (!dtkv_access_name_rule (path, &named)) {
         return;
     }
-    const dtkv_access_rule_t *later = dtkv_access_find (&self->forward->rules, &named);
     dt_buffer_t text = {};
-    if (!later || backup_drop_revoked (s_value (node), later->written.text, &text)) {
+    dt_buffer_append (&text, dtkv_node_value (node), node->value_bytes);
+    bool stays = true, has_lost = false;
+    for (size_t i = 0; stays && i < self->forward->rules_count; i++) {
+        const dtkv_access_rule_t *later = dtkv_access_find (&self->forward->rules[i], &named);
+        dt_buffer_t rest = {};
+        stays = later != nullptr;
+        has_lost |= !later || backup_drop_revoked (dtkv_slice_of (&text), later->written.text,
+                                                   false, &rest) != BACKUP_REVOKED_NONE;
+        dt_buffer_deinit (&text);
+        text = rest;
+    }
+    if (has_lost) {
         msgpack_write_bin (&self->edits, path.data, path.bytes);
-        if (later) {
+        if (stays) {
             msgpack_write_bin (&self->edits, text.data, (uint32_t) text.bytes);
         } else {
             msgpack_write_nil (&self->edits);
@@ -87,7 +122,7 @@ static void s_plan_principal (s_work_t *self, msgpack_slice_t path, const dtkv_n
         dt_log (self->forward->later.env,
                 self->forward->has_told_rules ? DT_LOG_DEBUG : DT_LOG_INFO, s_part,
                 "the principal %.*s %s", (int) named.name.bytes, named.name.data,
-                later ? "is restored without the client keys and tokens that it has lost since"
+                stays ? "is restored without the client keys and tokens that it has lost since"
                       : "has been removed since, and is not restored");
     }
     dt_buffer_deinit (&text);
@@ -99,13 +134,12 @@ static void s_plan_rules (s_work_t *self, const dtkv_access_t *access)
     const uint32_t group = access->source ? access->source : self->tree->group_id;
     if (forward->rules_group != group) {
         forward->rules_group = group;
-        dtkv_access_deinit (&forward->rules);
-        forward->rules = (dtkv_access_t){};
+        s_drop_rules (forward);
         s_look_later (self, group, s_take_rules);
     }
     static const char who[] = DTKV_ACCESS_PATH_WHO;
     const dtkv_node_t *top = dtkv_tree_find (self->tree, (const uint8_t *) who, strlen (who));
-    if (!forward->rules.in_force || !top || !dtkv_node_is_directory (top)) {
+    if (forward->rules_count == 0 || !top || !dtkv_node_is_directory (top)) {
         return;
     }
     dtkv_walk_t walk;
@@ -130,9 +164,11 @@ static void s_take_users (void *context, const dtkv_store_t *store, uint64_t wal
     while (msgpack_cursor_has_bytes (&cursor)) {
         const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
         const dtkv_node_t *later = dtkv_tree_find (dtkv_store_tree (store), path.data, path.bytes);
-        const msgpack_slice_t old = s_value (dtkv_tree_find (self->tree, path.data, path.bytes));
-        if (s_has_users (later) && dtkv_bytes_compare (old.data, old.bytes, dtkv_node_value (later),
-                                                       later->value_bytes) != 0) {
+        const dtkv_node_t *own = dtkv_tree_find (self->tree, path.data, path.bytes);
+        const msgpack_slice_t old = s_value (own);
+        if (s_has_users (later) && (!self->is_at_heir || later->create_ms == own->create_ms) &&
+            dtkv_bytes_compare (old.data, old.bytes, dtkv_node_value (later), later->value_bytes) !=
+                0) {
             msgpack_write_bin (&self->edits, path.data, path.bytes);
             msgpack_write_bin (&self->edits, dtkv_node_value (later), later->value_bytes);
             dt_log_info (self->forward->later.env, s_part,

@@ -13,7 +13,9 @@ typedef struct {
     backup_later_t later; // Only `env` is set if the backup has no manifest.
 
     uint32_t rules_group; // Whose later rules have been looked for; 0 before that.
-    dtkv_access_t rules;  // Owned: those rules. They are not in force if there are none.
+    dtkv_access_t
+        rules[2]; // Owned: those of the cluster and of its heir, as far as they are in force.
+    size_t rules_count;
     bool has_told_rules;  // Each group has a copy of them, and one report is enough.
     bool has_credentials; // A restored group has access rules or etcd's users.
     bool has_changes;     // Some of those were changed.

@@ -83,14 +83,19 @@ static uint64_t s_top (const backup_manifest_t *manifest)
     return top;
 }
 
-// Writes and moves add far less than a leap, so ordinary later backups change nothing.
+// Writes and moves add far less than a leap, so ordinary later backups have not leapt.
+static bool s_has_leapt (const backup_manifest_t *restored, const backup_manifest_t *manifest)
+{
+    const uint64_t top = s_top (manifest);
+    return manifest->started_ms > restored->started_ms && top < PROTOCOL_INDEX_MAX &&
+           protocol_index_may_be_lost (s_top (restored), top);
+}
+
 static void s_take_highest (void *context, const char *path, backup_manifest_t *manifest)
 {
     (void) path;
     backup_later_t *self = context;
-    const uint64_t top = s_top (manifest);
-    if (manifest->started_ms > self->restored->started_ms && top < PROTOCOL_INDEX_MAX &&
-        protocol_index_may_be_lost (s_top (self->restored), top) && top > s_top (&self->highest)) {
+    if (s_has_leapt (self->restored, manifest) && s_top (manifest) > s_top (&self->highest)) {
         backup_manifest_deinit (&self->highest);
         self->highest = *manifest;
         *manifest = (backup_manifest_t){};
@@ -131,7 +136,9 @@ typedef struct {
 } s_candidate_t;
 
 typedef struct {
+    const backup_manifest_t *manifest;
     const backup_group_t *restored;
+    bool wants_heirs;       // Look at clusters that a later restore has made, and not at this one.
     uint64_t reach_ms;      // Up to this time, some log shows that the group had no further writes.
     dt_buffer_t candidates; // Those that have further writes.
 } s_search_t;
@@ -162,20 +169,23 @@ static void s_take_candidate (void *context, const char *path, backup_manifest_t
     s_search_t *self = context;
     const backup_group_t *restored = self->restored;
     const backup_group_t *saved = backup_manifest_group (manifest, restored->id);
-    if (saved ? !s_continues (restored, saved) : manifest->cluster_id != restored->cluster_id) {
+    const bool is_own =
+        saved ? s_continues (restored, saved) : manifest->cluster_id == restored->cluster_id;
+    if (self->wants_heirs ? is_own || !s_has_leapt (self->manifest, manifest) : !is_own) {
         return;
     }
     backup_log_t log;
     backup_log_open (&log, path, manifest);
     const backup_log_group_t *group = s_find_group (&log, restored->id);
-    s_candidate_t found = {.revival = saved ? saved->revival : 0,
+    s_candidate_t found = {.revival = saved && is_own ? saved->revival : 0,
                            .index = group ? group->index : 0,
                            .reach_ms = manifest->started_ms};
     for (size_t i = 0; i < log.count; i++) {
         found.reach_ms = MAX (found.reach_ms, log.pieces[i].span.to_ms);
     }
     backup_log_close (&log);
-    if (found.revival > restored->revival || found.index > restored->index) {
+    if (self->wants_heirs ? found.index > 0
+                          : found.revival > restored->revival || found.index > restored->index) {
         found.path = dt_strdup (path);
         dt_buffer_append (&self->candidates, &found, sizeof found);
     } else if (found.index > 0) {
@@ -203,7 +213,7 @@ static void s_visit (void *context, const dtkv_store_t *store, uint64_t wall_ms)
 {
     s_visit_t *self = context;
     if (dtkv_store_log_index (store) >= self->least_index) {
-        self->wall_ms = wall_ms;
+        self->wall_ms = MAX (wall_ms, 1);
         self->visit (self->context, store, wall_ms);
     }
 }
@@ -233,10 +243,10 @@ static int s_replay (const backup_later_t *self, const char *path, uint32_t id, 
     return rc;
 }
 
-uint64_t backup_later_visit (backup_later_t *self, uint32_t group, backup_visit_fn *visit,
-                             void *context)
+uint64_t backup_later_visit (backup_later_t *self, uint32_t group, bool wants_heirs,
+                             backup_visit_fn *visit, void *context)
 {
-    s_search_t search = {backup_manifest_group (self->restored, group),
+    s_search_t search = {self->restored, backup_manifest_group (self->restored, group), wants_heirs,
                          .reach_ms = self->restored->started_ms};
     if (search.restored) {
         s_each_neighbour (self, s_take_candidate, &search);

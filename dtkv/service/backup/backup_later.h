@@ -23,10 +23,11 @@ typedef struct {
 void backup_later_open (backup_later_t *self);
 void backup_later_close (backup_later_t *self);
 
-// Call `visit` with the latest state of a group, if any is later than the restored one. Returns the wall
+// Call `visit` once with the latest state of a group, if any is later than the restored one. Returns the wall
 // time up to which the group's writes are known. What cannot be read causes a warning.
-uint64_t backup_later_visit (backup_later_t *self, uint32_t group, backup_visit_fn *visit,
-                             void *context);
+// An heir is a cluster that has been restored since. Only its state can tell whether that was from this one.
+uint64_t backup_later_visit (backup_later_t *self, uint32_t group, bool wants_heirs,
+                             backup_visit_fn *visit, void *context);
 
 // By how much more than usual a restore has to raise a group's index, because the cluster of a later backup
 // had been restored or revived more often, and that backup may have been restored too.

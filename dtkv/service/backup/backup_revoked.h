@@ -6,7 +6,18 @@
 #include "base/dt_buffer.h"
 #include "transport/protocol/msgpack_cursor.h"
 
-// Append the rule without the keys and tokens that the later rule lacks. Returns whether there were any.
-bool backup_drop_revoked (msgpack_slice_t rule, msgpack_slice_t later, dt_buffer_t *out);
+// Whether two rules have a key or a token in common.
+bool backup_shares_credential (msgpack_slice_t rule, msgpack_slice_t later);
+
+typedef enum {
+    BACKUP_REVOKED_NONE,
+    BACKUP_REVOKED_DROPPED,
+    BACKUP_REVOKED_REPLACED,
+} backup_revoked_t;
+
+// Append the rule without the keys and tokens that the later rule lacks. If that leaves none, and it
+// `may_replace` them, those of the later rule take their place, so that a rotation locks nobody out.
+backup_revoked_t backup_drop_revoked (msgpack_slice_t rule, msgpack_slice_t later, bool may_replace,
+                                      dt_buffer_t *out);
 
 #endif // BACKUP_REVOKED_H

@@ -112,7 +112,7 @@ static int s_revoke_keys (service_caller_t *caller, const char *name, const json
         dt_buffer_t old = rule.text;
         rule.text = (dt_buffer_t){};
         changes = backup_drop_revoked ((msgpack_slice_t){old.data, (uint32_t) old.bytes},
-                                       s_text (later), &rule.text);
+                                       s_text (later), false, &rule.text);
         dt_buffer_deinit (&old);
     }
     return access_rule_end (&rule);
@@ -132,7 +132,7 @@ static void s_revoke (void *context, dt_bytes_t name, dt_bytes_t text)
     (void) snprintf (own, sizeof own, "%.*s", (int) name.bytes, (const char *) name.data);
     dt_buffer_t rest = {};
     if (!later || backup_drop_revoked ((msgpack_slice_t){text.data, (uint32_t) text.bytes},
-                                       s_text (later), &rest)) {
+                                       s_text (later), false, &rest)) {
         const int rc = later ? s_revoke_keys (self->caller, own, later)
                              : s_remove_principal (self->caller, own);
         self->rc = self->rc ? self->rc : rc;

@@ -26,21 +26,27 @@ static int s_correct (restore_t *self, const restore_part_t *part, restore_step_
         return service_fail_free (self->caller, path, code, &result);
     }
     dt_buffer_t text = {};
+    const backup_revoked_t done =
+        backup_drop_revoked (s_slice (step->value), s_slice (present.value), true, &text);
     if (code == DT_NOT_FOUND &&
         s_equals (path, dt_text (DTKV_ACCESS_PATH_WHO "." DTKV_ACCESS_ANYONE))) {
         step->kind = RESTORE_NOTHING;
         service_note_at (self->caller, path,
                          "is not restored, because it would let every client in");
-    } else if (backup_drop_revoked (s_slice (step->value), s_slice (present.value), &text)) {
+    } else if (done != BACKUP_REVOKED_NONE) {
         step->value = restore_bytes (&text);
         step->owned = text.data;
         text = (dt_buffer_t){};
         if (step->kind == RESTORE_SET && s_equals (step->value, present.value)) {
             step->kind = RESTORE_NOTHING;
         }
-        service_note_at (self->caller, path,
-                         "is restored without the client keys and tokens that it does not have "
-                         "now; dtctl access add registers a key again");
+        service_note_at (
+            self->caller, path,
+            done == BACKUP_REVOKED_REPLACED
+                ? "keeps its present client keys and tokens, because all those of "
+                  "the backup stay revoked"
+                : "is restored without the client keys and tokens that it does not have "
+                  "now; dtctl access add registers a key again");
     }
     dt_buffer_deinit (&text);
     dt_result_free (&result);

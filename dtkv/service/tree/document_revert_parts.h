@@ -69,6 +69,7 @@ struct document_revert {
 
     // What stays as it is.
     document_skipped_t revoked; // Principals whose credentials do not come back.
+    document_skipped_t rotated; // And those that keep their present ones instead.
     bool skips_rules;           // Access rules, quotas or etcd's users differ, and stay.
     document_skipped_t left;    // Locks and temporary nodes.
     document_skipped_t topics;  // Topics and consumers that differ.

@@ -54,6 +54,9 @@ void document_revert_say_temporary (const document_revert_t *self)
     (void) s_say (self, &self->left, "locks and temporary keys stay unchanged");
     (void) s_say (self, &self->revoked,
                   "revoked client keys and tokens stay revoked; give these principals new ones");
+    (void) s_say (self, &self->rotated,
+                  "these principals keep their present client keys and tokens, because all their "
+                  "earlier ones stay revoked");
     if (self->skips_rules) {
         self->caller->note (self->caller, "access rules, quotas and etcd's users stay unchanged");
     }

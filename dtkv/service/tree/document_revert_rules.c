@@ -39,9 +39,11 @@ bool document_revert_rules_edit (document_revert_t *self, document_revert_change
     }
     dt_buffer_t text = {};
     const dt_bytes_t present = access_without_times (change->present.value);
-    if (backup_drop_revoked (s_slice (access_without_times (change->earlier.value)),
-                             s_slice (present), &text)) {
-        document_skipped_add (&self->revoked, change->path);
+    const backup_revoked_t done = backup_drop_revoked (
+        s_slice (access_without_times (change->earlier.value)), s_slice (present), true, &text);
+    if (done != BACKUP_REVOKED_NONE) {
+        document_skipped_add (done == BACKUP_REVOKED_REPLACED ? &self->rotated : &self->revoked,
+                              change->path);
         text.bytes -= text.bytes > 0 && text.data[text.bytes - 1] == '\n';
     }
     free ((void *) change->earlier.value.data);

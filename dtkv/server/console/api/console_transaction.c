@@ -113,11 +113,18 @@ static void s_answer (console_call_t *call, txn_results_t *results)
 
 static void s_answer_marked (console_call_t *call, const txn_t *txn, const dt_node_t *marker)
 {
+    if (txn_marker_is_void (marker->value)) {
+        console_error_field (call, "outcome", json_string ("unknown"));
+        console_refuse (
+            call, 409, DT_CAS_MISMATCH,
+            "a transaction with this `once` has run, but a revert or a restore may have "
+            "taken it back; look at the data before you send it with a new path");
+        return;
+    }
     if (!txn_is_name (marker->value, txn->once.value)) {
         console_refuse (call, 409, DT_CAS_MISMATCH,
-                        "the key in `once` exists, but was not written by this transaction, or a "
-                        "restore may have undone it; give each transaction a new path, and repeat "
-                        "it unchanged");
+                        "the key in `once` exists, but was not written by this transaction; give "
+                        "each transaction a new path, and repeat it unchanged");
         return;
     }
     console_once_answer_repeated (call, txn_mark_of (txn, TXN_THEN), marker->meta.modify_index);
