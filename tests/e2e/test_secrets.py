@@ -143,6 +143,23 @@ def test_a_revert_restores_a_mark_that_is_newer_than_its_index(workspace):
     check_equal(marks(node, "kept"), ["old", "pw"])
 
 
+def test_a_secret_stays_masked_when_its_rename_is_taken_back(workspace):
+    node = workspace.node()
+    run(node, "versions kept --count 9")
+    for top in "plain", "kept":
+        before = index_of(run(node, f"put -p {top}.a.pw hunter2"))
+        script(node, f"mv {top}.a.pw {top}.a.oops; mv {top}.a.oops {top}.a.worse")
+        script(node, f"revert {top}.a {before}; secret {top}.a.pw")
+        check_masked(run(node, f"log {top}.a --since {before}"), top)
+        for marked in "new.pw", "new":
+            script(node, f"put -p {top}.db.pw hunter3; mkdir -p {top}.new")
+            index = index_of(run(node, f"mv {top}.db.pw {top}.new.pw"))
+            script(node, f"secret {top}.{marked}; revert {top}.new {index} --undo")
+            index = index_of(run(node, f"put {top}.db.pw hunter4"))
+            check_masked(run(node, f"diff {top}.db {index - 1}"), f"{top}.{marked}")
+            script(node, f"rm -ry {top}.db; rm -ry {top}.new")
+
+
 def test_a_preview_masks_the_line_of_a_removed_secret(workspace):
     node = workspace.node()
     script(node, "group add 2; mount -p t.far 2; put --secret t.far.pw hunter; rm t.far.pw")

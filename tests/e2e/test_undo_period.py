@@ -7,10 +7,12 @@ import os
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
 from datetime import datetime, timezone
 from typing import Any
 
 import lib
+from dongting_client import Client
 from helpers.access import Guarded
 from helpers.console import JSON, Http, bearer, new_token
 from helpers.http_api import PORT, Api
@@ -375,6 +377,48 @@ def test_the_undo_of_a_period_names_the_keys_that_it_moved_out(workspace: Worksp
         run(node, line)
     said = run(node, f"revert s {began} --undo --to {now()}").err
     check(said.rstrip().endswith("at their new path (1 skipped): out"), said)
+
+
+def test_a_marker_that_has_come_back_still_belongs_to_its_write(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Api(node)
+    for top in "undo", "revert":
+        run(node, f"put -p {top}.n 0")
+        began = now()
+        count, other = (
+            {"once": f"{top}/once/{name}", "then": [{"do": "increment", "path": f"{top}/{name}"}]}
+            for name in ("n", "m")
+        )
+        index = api(200, "POST transaction", count)["index"]
+        api(200, "POST transaction", other)
+        run(node, f"revert {top} {write(node, f'rm -ry {top}')} --undo")
+        run(node, f"revert {top}.n {began}" if top == "revert" else f"revert {top} {index} --undo")
+        check_equal(run(node, f"get {top}.n").text, "0")
+        api(409, "POST transaction", count)
+        check(api(200, "POST transaction", other)["repeated"], "the other write stands")
+
+
+def test_an_undo_in_parts_overwrites_no_later_write(workspace: Workspace) -> None:
+    """It comes when the first of many parts has been written."""
+    node = workspace.node()
+    old = {f"k{n:04}": {"a": "good"} if n % 2 else "good" for n in range(3000)}
+    apply(node, "s", {**old, "z": "good"})
+    began = now()
+    apply(node, "s", {name: "bad" for name in (*old, "z")}, "--prune")
+    run(node, "group set 1 batch-items-max=100")
+    undo = ("revert", "s", began, "--undo", "--to", now(), "--in-parts")
+    with closing(Client(node.endpoint)) as client, ThreadPoolExecutor(1) as pool:
+        running = pool.submit(node.ctl, *undo, code=None)
+        with suppress(KeyError):
+            while not running.done() and client.get("s.k2999") == b"bad":
+                pass
+        client.put("s.z", b"later")
+        ran = running.result()
+    check_equal(run(node, "get s.z").text, "later")
+    check(ran.code == 0 or "only some parts" in ran.err, ran)
+    run(node, "put s.z good")
+    node.ctl(*undo)
+    holds(node, "s", {**old, "z": "good"})
 
 
 def test_an_undo_succeeds_while_typed_keys_arrive(workspace: Workspace) -> None:

@@ -73,10 +73,10 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
     (void) document_revert_say_lost (revert);
     uint64_t index;
     const int rc = document_revert_send (revert, is_dry_run, &index);
-    if (rc == DTCTL_EXIT_LIMIT && !dtctl_args_has (&self->args, "in-parts")) {
-        dtctl_complain ("revert: if the write is too large, add --in-parts to make several. If a "
-                        "limit of your principal is the cause, ask an administrator to run this "
-                        "command");
+    if (rc == DTCTL_EXIT_LIMIT && index == 0) {
+        dtctl_complain ("revert: if the write is too large, add --in-parts to make several; an undo "
+                        "then cannot have a message. If a limit of your principal is the cause, "
+                        "ask an administrator to run this command");
     }
     if (rc != 0) {
         return rc;
@@ -143,7 +143,7 @@ const dtctl_command_t dtctl_command_revert = {
     "\n"
     "The rollback is atomic. If the subtree changes while revert runs, nothing is written and the\n"
     "exit code is 4. A rollback of more than 200000 keys or 8 MiB fails with exit code 8, unless you\n"
-    "give --in-parts. That is not atomic, and overwrites what others write to those keys meanwhile.\n"
+    "give --in-parts. That is not atomic, and without --undo it also takes back writes made meanwhile.\n"
     "Locks and temporary keys are not touched. You can undo a revert with another revert.\n"
     "Subtrees mounted below PATH are reverted too. The exit code is 1 if one is left out.\n"
     "If newer keys may have been moved out of that one, nothing is written and the exit code is 4.\n"

@@ -16,6 +16,7 @@
 #include "dtkv/service/tree/document_past.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 #include "dtkv/service/tree/document_secrets.h"
+#include "dtkv/service/txn_marker.h"
 #include "raft/session/dtkv_access.h"
 #include "raft/session/dtkv_path.h"
 #include "transport/protocol/protocol_quota.h"
@@ -88,7 +89,9 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
         }
     }
     if ((was | is) & DOCUMENT_REVERT_STAYS) {
-        document_skipped_add ((was | is) & DT_NODE_TOPIC ? &self->topics : &self->left, path);
+        if (is != DT_NODE_TEMPORARY || !txn_marker_is_value (item->after.value)) {
+            document_skipped_add ((was | is) & DT_NODE_TOPIC ? &self->topics : &self->left, path);
+        }
         document_map_set (&self->skipped, path, json_integer (is));
         if (item->has_after) {
             document_revert_keep_parents (self, path);
@@ -358,6 +361,7 @@ static void s_clear (document_revert_t *self)
     free (self->changes);
     dt_buffer_deinit (&self->changed.names);
     dt_buffer_deinit (&self->revoked.names);
+    dt_buffer_deinit (&self->rotated.names);
     dt_buffer_deinit (&self->left.names);
     dt_buffer_deinit (&self->topics.names);
     dt_buffer_deinit (&self->mounted.names);
@@ -487,6 +491,8 @@ document_revert_t *document_revert_new (service_caller_t *caller, document_rever
     document_revert_t *self = dt_zalloc (1, sizeof *self);
     self->caller = caller;
     self->options = options;
+    // Only a patch has a message, and only a transaction can guard the keys of one part.
+    self->options.is_in_parts &= !options.is_undo || options.message.bytes == 0;
     self->patch.message = options.message;
     return self;
 }
@@ -506,6 +512,9 @@ static int s_plan (document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->options.path;
+    if (self->options.is_undo && self->options.is_in_parts) {
+        return s_collect (self);
+    }
     if (self->patch.message.bytes == 0 && !self->options.is_in_parts && !self->patch.if_unchanged) {
         const int rc = s_collect_at_once (self);
         if (rc != 0 || self->steps <= caller->limits.batch_items_max) {

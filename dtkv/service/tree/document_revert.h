@@ -13,7 +13,7 @@ typedef struct {
     dt_bytes_t message; // Likewise. It may be empty.
     uint64_t index;     // Or DT_AT_TIME, unless one write is undone.
     bool
-        is_in_parts; // Make as many writes as it takes, without checking that the subtree is unchanged.
+        is_in_parts; // Make as many writes as it takes. Only an undo checks that their keys are unchanged.
     bool is_undo;       // Take back only the write at the index; or with `has_end`,
     bool has_end;       // the writes after that moment
     uint64_t end;       // and up to this one.

@@ -19,12 +19,15 @@
 #include "transport/protocol/protocol_past.h"
 #include "transport/protocol/protocol_stamp.h"
 
-enum { FIELD_VALUE, FIELD_INDEX, FIELD_TIME_MS };
+// A marker that has come back has an earlier write too, so the last two fields are there for each write that
+// may be in the period.
+enum { FIELD_VALUE, FIELD_INDEX, FIELD_TIME_MS, WRITE_FIELDS = 2 };
 
 // Each json_t is an owned map, or NULL while it is empty.
 typedef struct {
     const document_revert_t *revert;
     json_t *markers;            // For each path, an array of the fields above.
+    json_t *listed;             // The directories in which they were found.
     json_t *indexes;            // Those of the markers, each with whether that write is taken back.
     json_t *decisions;          // Of the writes that are taken back and span groups.
     uint64_t first_ms, last_ms; // Between these times, writes that may span groups are taken back.
@@ -45,24 +48,35 @@ static uint64_t s_field (const json_t *marker, size_t field)
 
 // --- finding markers -----------------------------------------------------------------------------
 
-// False only if a marker is certain to be from outside the period.
-static bool s_may_be_in (const document_period_t *period, const dt_node_t *marker)
+// These two are false only if a marker is certain to have been written before the period, or after it.
+static bool s_may_follow_start (const document_period_t *period, const dt_node_meta_t *marker)
 {
     const uint64_t from_ms = protocol_past_time_ms (period->from);
+    const uint64_t from = period->from & ~PROTOCOL_PAST_INDEX, index = marker->modify_index;
+    return from_ms ? marker->modify_time_ms + PROTOCOL_SKEW_MS > from_ms
+                   : index > from || protocol_index_is_far (index, from);
+}
+
+static bool s_may_precede_end (const document_period_t *period, const dt_node_meta_t *marker)
+{
     const uint64_t to_ms = protocol_past_time_ms (period->to);
-    const uint64_t from = period->from & ~PROTOCOL_PAST_INDEX,
-                   to = period->to & ~PROTOCOL_PAST_INDEX;
-    const uint64_t index = marker->meta.modify_index, time_ms = marker->meta.modify_time_ms;
-    return (from_ms ? time_ms + PROTOCOL_SKEW_MS > from_ms
-                    : index > from || protocol_index_is_far (index, from)) &&
-           (to_ms ? time_ms <= to_ms + PROTOCOL_SKEW_MS
-                  : to == 0 || index <= to || protocol_index_is_far (index, to));
+    const uint64_t to = period->to & ~PROTOCOL_PAST_INDEX, index = marker->modify_index;
+    return to_ms ? marker->modify_time_ms <= to_ms + PROTOCOL_SKEW_MS
+                 : to == 0 || index <= to || protocol_index_is_far (index, to);
+}
+
+static void s_add_write (s_search_t *self, json_t *marker, uint64_t index, uint64_t time_ms)
+{
+    json_array_append_new (marker, json_integer ((json_int_t) index));
+    json_array_append_new (marker, json_integer ((json_int_t) time_ms));
+    document_map_set (&self->indexes, s_number (&index), json_false ());
 }
 
 // Returns a code of the client. A directory that is missing has no markers.
 static int s_list (s_search_t *self, dt_bytes_t directory)
 {
     service_caller_t *caller = self->revert->caller;
+    const document_period_t *period = &self->revert->period;
     const dt_call_options_t options = caller->options (caller, DT_RECURSIVE | DT_META);
     dt_list_t *list = client_list_open (caller->client, directory, 0, &options);
     dt_buffer_t path = {};
@@ -71,12 +85,14 @@ static int s_list (s_search_t *self, dt_bytes_t directory)
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
         const dt_node_t *node = &item.node;
         if (node->flags & DT_NODE_TEMPORARY && node->value.bytes == TXN_DIGEST_DIGITS &&
-            txn_marker_is_value (node->value) && s_may_be_in (&self->revert->period, node)) {
+            txn_marker_is_value (node->value) && s_may_follow_start (period, &node->meta)) {
+            json_t *marker = json_pack ("[s%]", node->value.data, node->value.bytes);
             document_map_set (&self->markers, document_whole_path (&path, directory, item.name),
-                              json_pack ("[s%, I, I]", node->value.data, node->value.bytes,
-                                         (json_int_t) node->meta.modify_index,
-                                         (json_int_t) node->meta.modify_time_ms));
-            document_map_set (&self->indexes, s_number (&node->meta.modify_index), json_false ());
+                              marker);
+            document_map_set (&self->listed, directory, json_true ());
+            if (s_may_precede_end (period, &node->meta)) {
+                s_add_write (self, marker, node->meta.modify_index, node->meta.modify_time_ms);
+            }
         }
     }
     dt_list_close (&list);
@@ -136,6 +152,30 @@ static bool s_find (s_search_t *self)
 
 // --- telling whose they are ----------------------------------------------------------------------
 
+static bool s_take_earlier (void *user, const dt_version_t *change, const client_past_write_t *)
+{
+    s_search_t *self = user;
+    json_t *marker = document_map_get (self->markers, change->path);
+    if (marker && change->after.kind == DT_STATE_KEY &&
+        change->index != s_field (marker, FIELD_INDEX)) {
+        s_add_write (self, marker, change->index, change->time_ms);
+    }
+    return true;
+}
+
+// Kept versions lack temporary keys, so only the nodes' past has these writes.
+static void s_find_earlier_writes (s_search_t *self)
+{
+    const document_period_t *own = &self->revert->period;
+    const document_period_t period = {client_past_mark (own->from),
+                                      .to = own->to ? client_past_mark (own->to) : 0};
+    json_t *listed = self->listed;
+    for (void *at = json_object_iter (listed); at; at = json_object_iter_next (listed, at)) {
+        (void) document_period_each (&period, self->revert->caller, document_map_name (at),
+                                     DT_KEYS_ONLY, s_take_earlier, self, &self->result);
+    }
+}
+
 static bool s_take_write (void *user, const dt_version_t *change, const client_past_write_t *write)
 {
     s_search_t *self = user;
@@ -162,9 +202,8 @@ static bool s_take_marker (void *user, const dt_version_t *change, const client_
 }
 
 // If the log of its directory cannot tell, a marker in another group goes by its time.
-static bool s_is_taken_back (s_search_t *self, dt_bytes_t path, const json_t *marker)
+static bool s_is_taken_back (s_search_t *self, dt_bytes_t path, uint64_t index, uint64_t time_ms)
 {
-    const uint64_t index = s_field (marker, FIELD_INDEX), time_ms = s_field (marker, FIELD_TIME_MS);
     if (json_is_true (document_map_get (self->indexes, s_number (&index)))) {
         return true;
     }
@@ -193,19 +232,28 @@ json_t *document_revert_markers_find (const document_revert_t *revert)
         service_note (revert->caller, "some markers of `once` cannot be listed now, so a "
                                       "transaction that is taken back may still count as done");
     }
+    s_find_earlier_writes (&self);
     const bool has_log =
-        self.markers &&
+        self.indexes &&
         document_period_each (&revert->period, revert->caller, revert->options.path, DT_KEYS_ONLY,
                               s_take_write, &self, &self.result) == DT_SUCCESS;
     json_t *found = nullptr, *all = self.markers;
     for (void *at = json_object_iter (all); at; at = json_object_iter_next (all, at)) {
         const json_t *marker = json_object_iter_value (at);
-        if (!has_log || s_is_taken_back (&self, document_map_name (at), marker)) {
+        bool is_back = false;
+        for (size_t i = 0; !is_back && i + FIELD_TIME_MS < json_array_size (marker);
+             i += WRITE_FIELDS) {
+            is_back = !has_log || s_is_taken_back (&self, document_map_name (at),
+                                                   s_field (marker, i + FIELD_INDEX),
+                                                   s_field (marker, i + FIELD_TIME_MS));
+        }
+        if (is_back) {
             document_map_set (&found, document_map_name (at),
                               json_incref (json_array_get (marker, FIELD_VALUE)));
         }
     }
-    json_t *maps[] = {self.markers, self.indexes, self.decisions, self.places, self.tied};
+    json_t *maps[] = {self.markers,   self.listed, self.indexes,
+                      self.decisions, self.places, self.tied};
     for (size_t i = 0; i < sizeof maps / sizeof (json_t *); i++) {
         json_decref (maps[i]);
     }

@@ -1,9 +1,11 @@
 // document_revert_send - makes the writes of a revert.
 //
 // The changes are one transaction, whose conditions are that every node concerned is still as diff saw it.
+// An undo in parts is several such transactions, because it must not overwrite later work.
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/client/wire/client_paths.h"
@@ -14,6 +16,9 @@
 #include "dtkv/service/tree/document_revert_parts.h"
 
 enum { DISTURBED = -1 }; // Another write came in between, which has not been reported.
+
+// Each part is short enough not to hold up the group's other clients.
+enum { PART_ITEMS = 5000, PART_BYTES = 512 * 1024 };
 
 int document_revert_refuse_changed (service_caller_t *caller)
 {
@@ -26,7 +31,8 @@ int document_revert_refuse_size (service_caller_t *caller)
 {
     return service_refuse (caller, SERVICE_TOO_BIG,
                            "nothing was written, because one write can change at most %d keys or "
-                           "%" PRIu64 " MiB; to revert in parts, use dtctl revert --in-parts",
+                           "%" PRIu64 " MiB; to revert in parts, use dtctl revert --in-parts "
+                           "(with --undo, without a message)",
                            DT_PATCH_ITEMS_MAX, caller->limits.frame_bytes_max >> 20);
 }
 
@@ -38,21 +44,37 @@ int document_revert_refuse_room (service_caller_t *caller)
                            caller->room->text);
 }
 
-static dt_txn_t *s_build (const document_revert_t *self)
+// A change has up to two steps (document_revert_next_step). Its path is as diff saw it before the first one,
+// and absent before the second. `first` is the place at which the transaction begins.
+static void s_add_condition (const document_revert_t *self, dt_txn_t *txn, size_t first,
+                             size_t place)
 {
-    dt_txn_t *txn = dt_txn_new ();
-    for (size_t i = 0; i < self->count; i++) {
-        const document_revert_change_t *change = &self->changes[i];
-        if (change->present.kind == DT_STATE_ABSENT) {
-            dt_txn_if_absent (txn, change->path);
-        } else {
-            dt_txn_if_modify_index (txn, change->path, change->modify_index);
-        }
+    const bool removes = place < self->count;
+    const size_t at = removes ? self->count - 1 - place : place - self->count;
+    const document_revert_change_t *change = &self->changes[at];
+    const bool is_absent = change->present.kind == DT_STATE_ABSENT;
+    const bool is_removed = !is_absent && change->present.kind != change->earlier.kind;
+    const bool was_removed = is_removed && self->count - 1 - at < first;
+    if (!is_absent && removes == is_removed) {
+        dt_txn_if_modify_index (txn, change->path, change->modify_index);
+    } else if (!removes &&
+               (is_absent || (was_removed && change->earlier.kind != DT_STATE_ABSENT))) {
+        dt_txn_if_absent (txn, change->path);
     }
+}
+
+// The steps from *place on, or a part of them. *place is advanced.
+static dt_txn_t *s_build (const document_revert_t *self, size_t *place)
+{
+    const size_t first = *place, items_max = MIN (PART_ITEMS, self->caller->limits.batch_items_max);
     // A parent may be gone.
     const uint32_t flags = self->is_kept || self->options.is_undo ? DT_PARENTS : 0;
+    dt_txn_t *txn = dt_txn_new ();
     document_step_t step;
-    for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
+    for (size_t items = 0, bytes = 0;
+         (!self->options.is_in_parts || (items < items_max / 2 && bytes < PART_BYTES)) &&
+         document_revert_next_step (self, place, &step);
+         items += 2, bytes += 2 * step.path.bytes + step.after.value.bytes) {
         if (step.after.kind == DT_STATE_ABSENT) {
             dt_txn_remove (txn, step.path, 0);
         } else if (step.after.kind == DT_STATE_DIRECTORY) {
@@ -61,13 +83,16 @@ static dt_txn_t *s_build (const document_revert_t *self)
             dt_txn_put (txn, step.path, step.after.value, flags);
         }
     }
+    for (size_t at = first; at < *place; at++) {
+        s_add_condition (self, txn, first, at);
+    }
     return txn;
 }
 
-static int s_send_transaction (const document_revert_t *self, uint64_t *index)
+static int s_send_transaction (const document_revert_t *self, size_t *place, uint64_t *index)
 {
     service_caller_t *caller = self->caller;
-    dt_txn_t *txn = s_build (self);
+    dt_txn_t *txn = s_build (self, place);
     const dt_call_options_t options = caller->write_options (caller);
     dt_result_t *result = NULL;
     const int code = dt_client_transaction (caller->client, txn, &options, &result);
@@ -89,6 +114,16 @@ static int s_send_transaction (const document_revert_t *self, uint64_t *index)
         *index = result->index;
     }
     dt_result_free (&result);
+    return rc;
+}
+
+static int s_send_transactions (const document_revert_t *self, uint64_t *index)
+{
+    int rc = 0;
+    document_step_t step;
+    for (size_t place = 0; rc == 0 && document_revert_next_step (self, &(size_t){place}, &step);) {
+        rc = s_send_transaction (self, &place, index);
+    }
     return rc;
 }
 
@@ -120,10 +155,8 @@ static int s_send_items (const document_revert_t *self, const dt_patch_t *patch,
     return rc;
 }
 
-// Each part is short enough not to hold up the group's other clients.
 static int s_send_parts (const document_revert_t *self, const dt_patch_t *whole, uint64_t *index)
 {
-    enum { PART_ITEMS = 5000, PART_BYTES = 512 * 1024 };
     dt_patch_t part = {.items = whole->items, .message = whole->message};
     size_t bytes = 0;
     int rc = 0;
@@ -134,11 +167,6 @@ static int s_send_parts (const document_revert_t *self, const dt_patch_t *whole,
             part.items += part.count;
             part.count = bytes = 0;
         }
-    }
-    if (rc != 0 && *index != 0) {
-        self->caller->note (
-            self->caller,
-            "only some parts were written; to finish, repeat the command with the same moment");
     }
     return rc;
 }
@@ -177,13 +205,17 @@ static json_t *s_find_former_marks (const document_revert_t *self)
     self->caller->reveals = false; // Or the past would not be read.
     for (size_t i = 0; i < self->count; i++) {
         const document_revert_change_t *change = &self->changes[i];
-        if (change->earlier.kind != DT_STATE_KEY || document_is_types (change->path) ||
-            !client_path_is_within (change->path, self->options.path)) {
+        if (change->earlier.kind != DT_STATE_KEY || document_is_types (change->path)) {
             continue;
         }
+        // A key that is moved back out of the path takes along the mark that it has got there.
+        const bool leaves = !client_path_is_within (change->path, self->options.path);
+        const json_t *move = leaves ? document_map_get (self->undo.moves, change->path) : nullptr;
+        const dt_bytes_t path =
+            leaves ? document_revert_unpack (json_array_get (move, 0)).value : change->path;
         document_secrets_recall (&past, document_period_kept (&self->period, self->period.from));
-        document_secrets_recall_key (&past, change->path, change->present.kind != DT_STATE_KEY);
-        const bool was_secret = past.marked && document_secrets_covers (&past, change->path);
+        document_secrets_recall_key (&past, path, !leaves && change->present.kind != DT_STATE_KEY);
+        const bool was_secret = (past.marked || leaves) && document_secrets_covers (&past, path);
         if (past.is_blind || past.lacks_marks) {
             service_note_at (
                 self->caller, self->options.path,
@@ -191,7 +223,10 @@ static json_t *s_find_former_marks (const document_revert_t *self)
             break;
         }
         const dt_bytes_t mark = dt_bytes (past.mark.data, past.mark.bytes);
-        if (was_secret && document_map_get (past.marked, mark)) {
+        if (was_secret && leaves) {
+            document_map_set (&marks, change->path,
+                              json_boolean (document_secrets_is_certain (&past)));
+        } else if (was_secret && document_map_get (past.marked, mark)) {
             document_map_set (&marks, mark, json_incref (document_map_get (past.marked, mark)));
         }
     }
@@ -238,15 +273,19 @@ static int s_send (document_revert_t *self, uint64_t *index)
     const uint64_t confirmed = document_revert_fingerprint (self);
     int rc;
     while ((rc = self->patch.if_unchanged ? s_send_patch (self, index)
-                                          : s_send_transaction (self, index)) == DISTURBED) {
-        if (!self->options.is_undo || *index != 0) {
+                                          : s_send_transactions (self, index)) == DISTURBED) {
+        if (*index != 0) {
+            return caller->refuse (caller, SERVICE_CHANGED,
+                                   "another write has changed a key that was still to be undone");
+        }
+        if (!self->options.is_undo) {
             return document_revert_refuse_changed (caller);
         }
         if (!service_retry_wait (&retry)) {
             return caller->refuse (
                 caller, SERVICE_CHANGED,
                 "the subtree kept changing while the undo was running, so nothing "
-                "was done; try again, or use dtctl revert --in-parts");
+                "was done; try again, or use dtctl revert --in-parts without a message");
         }
         rc = document_revert_plan_again (self);
         if (rc != 0) {
@@ -281,6 +320,11 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
     }
     json_t *marks = s_find_former_marks (self), *markers = document_revert_markers_find (self);
     rc = s_send (self, index);
+    if (rc != 0 && *index != 0) {
+        caller->note (
+            caller,
+            "only some parts were written; to finish, repeat the command with the same moment");
+    }
     if (*index != 0) {
         document_revert_markers_void (self, markers);
         document_revert_markers_restore (self);
