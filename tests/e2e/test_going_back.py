@@ -312,6 +312,12 @@ def test_a_foreign_restored_cluster_revokes_nothing(workspace):
     elsewhere = lib.Workspace(workspace.build)
     try:
         stranger = story_of_one_node(elsewhere)
+        stranger.do(
+            "access",
+            "add",
+            "admin",
+            story.guarded.run("key", "show", story.admin_key, "-o", "json").record()["public_key"],
+        )
         stranger.do("backup", "save", stranger.folder / "own")
         stranger.restore(stranger.folder / "own")
         stranger.do("backup", "save", story.folder / "foreign")

@@ -73,11 +73,29 @@ static void s_look_later (s_work_t *self, uint32_t group, backup_visit_fn *visit
     }
 }
 
-// As dtkv_access_differs_fn. Stops at a principal that still has one of its keys in the later rules.
-static bool s_is_foreign (void *later_rules, dtkv_access_rule_t *, dtkv_access_rule_t *rule)
+static uint64_t s_rules_birth_ms (const dtkv_tree_t *tree)
 {
-    const dtkv_access_rule_t *later = dtkv_access_find (later_rules, &rule->written);
-    return !later || !backup_shares_credential (rule->written.text, later->written.text);
+    static const char path[] = DTKV_ACCESS_PATH;
+    const dtkv_node_t *top = dtkv_tree_find (tree, (const uint8_t *) path, strlen (path));
+    return top ? top->create_ms : 0;
+}
+
+static void s_take_birth (void *birth_ms, const dtkv_store_t *store, uint64_t)
+{
+    *(uint64_t *) birth_ms = s_rules_birth_ms (dtkv_store_tree (store));
+}
+
+// A restored cluster comes from this one if its rules were created at the same time. A copy has its own time.
+static bool s_is_foreign (const s_work_t *self, const dtkv_store_t *later)
+{
+    const uint32_t group = self->forward->rules_group;
+    uint64_t birth_ms = 0;
+    if (group == self->tree->group_id) {
+        birth_ms = s_rules_birth_ms (self->tree);
+    } else {
+        backup_later_visit_own (&self->forward->later, group, s_take_birth, &birth_ms);
+    }
+    return birth_ms != s_rules_birth_ms (dtkv_store_tree (later));
 }
 
 static void s_take_rules (void *context, const dtkv_store_t *store, uint64_t wall_ms)
@@ -85,12 +103,11 @@ static void s_take_rules (void *context, const dtkv_store_t *store, uint64_t wal
     (void) wall_ms;
     const s_work_t *self = context;
     node_restore_forward_t *forward = self->forward;
-    dtkv_access_t later = *dtkv_store_own_access (store); // It is borrowed.
-    if (later.source == 0 && later.in_force &&
-        !(self->is_at_heir && dtkv_access_map_compare (nullptr, self->tree->access->rules,
-                                                       DTKV_NUMBERS_ALL, s_is_foreign, &later))) {
-        dt_assert (forward->rules_count < sizeof forward->rules / sizeof later);
-        dtkv_access_copy (&forward->rules[forward->rules_count++], &later);
+    const dtkv_access_t *later = dtkv_store_own_access (store);
+    if (later->source == 0 && later->in_force &&
+        !(self->is_at_heir && s_is_foreign (self, store))) {
+        dt_assert (forward->rules_count < sizeof forward->rules / sizeof *later);
+        dtkv_access_copy (&forward->rules[forward->rules_count++], later);
     }
 }
 

@@ -243,6 +243,12 @@ static int s_replay (const backup_later_t *self, const char *path, uint32_t id, 
     return rc;
 }
 
+void backup_later_visit_own (const backup_later_t *self, uint32_t group, backup_visit_fn *visit,
+                             void *context)
+{
+    (void) s_replay (self, self->path, group, &(s_visit_t){.visit = visit, .context = context});
+}
+
 uint64_t backup_later_visit (backup_later_t *self, uint32_t group, bool wants_heirs,
                              backup_visit_fn *visit, void *context)
 {

@@ -29,6 +29,10 @@ void backup_later_close (backup_later_t *self);
 uint64_t backup_later_visit (backup_later_t *self, uint32_t group, bool wants_heirs,
                              backup_visit_fn *visit, void *context);
 
+// Call `visit` with a state of a group from the backup itself, if that can be read.
+void backup_later_visit_own (const backup_later_t *self, uint32_t group, backup_visit_fn *visit,
+                             void *context);
+
 // By how much more than usual a restore has to raise a group's index, because the cluster of a later backup
 // had been restored or revived more often, and that backup may have been restored too.
 uint64_t backup_later_lead (const backup_later_t *self, uint32_t group);

@@ -61,7 +61,7 @@ static void s_append_credentials (msgpack_slice_t rule, dt_buffer_t *out)
     }
 }
 
-bool backup_shares_credential (msgpack_slice_t rule, msgpack_slice_t later)
+static bool s_shares_credential (msgpack_slice_t rule, msgpack_slice_t later)
 {
     bool shares = false;
     for (s_lines_t lines = {.left = rule}; !shares && s_next (&lines);) {
@@ -73,7 +73,7 @@ bool backup_shares_credential (msgpack_slice_t rule, msgpack_slice_t later)
 backup_revoked_t backup_drop_revoked (msgpack_slice_t rule, msgpack_slice_t later, bool may_replace,
                                       dt_buffer_t *out)
 {
-    may_replace = may_replace && !backup_shares_credential (rule, later);
+    may_replace = may_replace && !s_shares_credential (rule, later);
     backup_revoked_t done = BACKUP_REVOKED_NONE;
     for (s_lines_t lines = {.left = rule}; s_next (&lines);) {
         if (!lines.is_credential || s_has (later, &lines.read)) {

@@ -6,9 +6,6 @@
 #include "base/dt_buffer.h"
 #include "transport/protocol/msgpack_cursor.h"
 
-// Whether two rules have a key or a token in common.
-bool backup_shares_credential (msgpack_slice_t rule, msgpack_slice_t later);
-
 typedef enum {
     BACKUP_REVOKED_NONE,
     BACKUP_REVOKED_DROPPED,
