@@ -138,6 +138,20 @@ def test_an_erasure_follows_a_rename_that_was_taken_back(workspace: Workspace) -
         check_equal(node.ctl("get", f"{top}.other", "--at", other).text, "another key")
 
 
+def test_an_erasure_asks_before_it_takes_the_past_of_a_reused_name(workspace: Workspace) -> None:
+    node = workspace.node()
+    node.ctl("mkdir", "app")
+    node.ctl("versions", "app", "--count", "9")
+    for line in f"put app.url {SECRET}", "mv app.url app.old", "put app.url 1", "put app.url 2":
+        node.ctl(*line.split())
+    before = node.ctl("log", "app").text
+    erase = ("forget", "--versions", "app.old", "--hide-only")
+    check("app.url is a former name" in node.ctl(*erase, code=4).err, "the refusal")
+    check_equal(node.ctl("log", "app").text, before)
+    node.ctl(*erase, "--yes")
+    check(SECRET not in node.ctl("log", "app.url").text, "it is erased")
+
+
 def test_an_operator_chooses_between_hiding_and_ending_all_pasts(workspace: Workspace) -> None:
     node = workspace.node()
     node.ctl("versions", "app", "--count", "5")

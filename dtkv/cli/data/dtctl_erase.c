@@ -260,31 +260,43 @@ static void s_report (const s_erasure_t *self)
         "secret that has leaked");
 }
 
-// The other names are looked up first, because the erasure ends the past that knows them.
-static int s_erase (s_erasure_t *self)
+// An erasure takes all earlier values of a name, whichever key had them.
+static int s_check_reuse (s_erasure_t *self, json_t *reused)
 {
     dtctl_caller_t caller = dtctl_caller (self->ctl);
-    document_names_t names = {};
-    const bool knows_names =
-        self->path.bytes == 0 || document_names_find (&caller.base, self->path, &names);
+    return !reused || dtctl_args_has (&self->ctl->args, "yes")
+               ? 0
+               : service_refuse_at (&caller.base, SERVICE_IN_THE_WAY,
+                                    document_map_name (json_object_iter (reused)),
+                                    "is a former name that is in use again, and would lose its "
+                                    "earlier values too, so nothing was erased. To confirm that, "
+                                    "add --yes, and keep --hide-only if you have given it");
+}
+
+static int s_erase (s_erasure_t *self, const document_names_t *names, bool knows_names)
+{
+    dtctl_caller_t caller = dtctl_caller (self->ctl);
     int rc = s_erase_all_versions (self);
     if (rc == 0) {
-        const int names_rc = s_erase_other_names (self, names.others);
+        const int names_rc = s_erase_other_names (self, names->others);
         // A second attempt needs the past to find the names that are left.
         rc = names_rc && !self->only_hides ? names_rc : s_erase_in_groups (self);
         rc = rc ? rc : names_rc;
     }
-    for (void *at = json_object_iter (names.lost); at && rc == 0;
-         at = json_object_iter_next (names.lost, at)) {
+    for (void *at = json_object_iter (names->lost); at && rc == 0;
+         at = json_object_iter_next (names->lost, at)) {
         service_note_at (&caller.base, document_map_name (at),
                          "keeps versions of a key that was renamed, and whose last name is not "
                          "known; if that is this key, run the command for that path too");
     }
-    json_decref (names.others);
-    json_decref (names.lost);
     if (rc == 0 && !knows_names) {
         dtctl_complain ("note: the path may have had other names, which the nodes cannot tell or "
                         "you may not read; run the command for those too");
+    }
+    if (rc == 0) {
+        s_report (self);
+    } else {
+        dtctl_complain ("forget: get --at may still show earlier values");
     }
     return rc;
 }
@@ -303,11 +315,14 @@ int dtctl_erase (dtctl_t *self)
     if (rc) {
         return rc;
     }
-    rc = s_erase (&erasure);
-    if (rc == 0) {
-        s_report (&erasure);
-    } else {
-        dtctl_complain ("forget: get --at may still show earlier values");
-    }
+    // The other names are looked up first, because the erasure ends the past that knows them.
+    document_names_t names = {};
+    const bool knows_names =
+        erasure.path.bytes == 0 || document_names_find (DTCTL_CALLER (self), erasure.path, &names);
+    rc = s_check_reuse (&erasure, names.reused);
+    rc = rc ? rc : s_erase (&erasure, &names, knows_names);
+    json_decref (names.others);
+    json_decref (names.reused);
+    json_decref (names.lost);
     return rc;
 }

@@ -218,16 +218,20 @@ static bool s_has_vanished (service_caller_t *caller, dt_bytes_t path)
                                    nullptr) == DT_NOT_FOUND;
 }
 
+static bool s_may_be_there (service_caller_t *caller, dt_bytes_t path)
+{
+    const dt_call_options_t options = caller->options (caller, DT_NO_VALUES);
+    const int code = dt_client_get (caller->client, path, &options, nullptr);
+    return code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR;
+}
+
 static bool s_is_any_there (service_caller_t *caller, json_t *names)
 {
-    bool is_there = false;
-    for (void *at = json_object_iter (names); at && !is_there;
-         at = json_object_iter_next (names, at)) {
-        const dt_call_options_t options = caller->options (caller, DT_NO_VALUES);
-        const int code = dt_client_get (caller->client, document_map_name (at), &options, nullptr);
-        is_there = code != DT_NOT_FOUND && code != DT_PARENT_NOT_DIR;
+    void *at = json_object_iter (names);
+    while (at && !s_may_be_there (caller, document_map_name (at))) {
+        at = json_object_iter_next (names, at);
     }
-    return is_there;
+    return at != nullptr;
 }
 
 // A revert takes a rename back by a removal and a put. So if a key has left a former name and is gone, it may
@@ -293,6 +297,12 @@ bool document_names_find (service_caller_t *caller, dt_bytes_t path, document_na
     is_whole &= s_follow (renames, 1, path, names);
     is_whole &= s_follow_returns (caller, renames, path, names);
     is_whole &= s_follow (renames, 0, path, &later);
+    for (void *at = json_object_iter (*names); at; at = json_object_iter_next (*names, at)) {
+        const dt_bytes_t name = document_map_name (at);
+        if (!s_is_covered (later, name) && s_may_be_there (caller, name)) {
+            document_map_set (&found->reused, name, json_true ());
+        }
+    }
     (void) json_object_update (*names, later);
     s_find_lost (caller, renames, first_kept, found);
     (void) json_object_deln (found->lost, path.data, path.bytes);

@@ -24,9 +24,10 @@ document_rename_t document_renames_at (const json_t *list, size_t at);
 int document_names_each_kept (service_caller_t *caller, dt_bytes_t top, document_rename_fn *each,
                               void *user);
 
-// Two maps of paths, which the caller frees. Both begin as NULL.
+// Maps of paths, which the caller frees. They begin as NULL.
 typedef struct {
     json_t *others; // From which keys came to a path or below it, and to which they went.
+    json_t *reused; // Those former names that another key seems to have now.
     json_t *lost;   // Whose keys have left kept versions and then vanished, perhaps to that path.
 } document_names_t;
 
