@@ -151,6 +151,8 @@ def test_a_secret_stays_masked_when_its_rename_is_taken_back(workspace):
         script(node, f"mv {top}.a.pw {top}.a.oops; mv {top}.a.oops {top}.a.worse")
         script(node, f"revert {top}.a {before}; secret {top}.a.pw")
         check_masked(run(node, f"log {top}.a --since {before}"), top)
+        script(node, f"revert {top}.a {before + 1}; put {top}.a.oops hunter5")
+        check_masked(run(node, f"log {top}.a --since {before}"), f"{top}, renamed again")
         for marked in "new.pw", "new":
             script(node, f"put -p {top}.db.pw hunter3; mkdir -p {top}.new")
             index = index_of(run(node, f"mv {top}.db.pw {top}.new.pw"))

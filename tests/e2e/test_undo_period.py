@@ -415,10 +415,31 @@ def test_an_undo_in_parts_overwrites_no_later_write(workspace: Workspace) -> Non
         client.put("s.z", b"later")
         ran = running.result()
     check_equal(run(node, "get s.z").text, "later")
-    check(ran.code == 0 or "only some parts" in ran.err, ran)
+    check("one write" not in ran.err and (ran.code == 0 or "only some parts" in ran.err), ran)
     run(node, "put s.z good")
     node.ctl(*undo)
     holds(node, "s", {**old, "z": "good"})
+
+
+def test_an_undo_in_parts_keeps_keys_and_types_in_step(workspace: Workspace) -> None:
+    node = workspace.node()
+    old = {f"k{n:03}": [n, None, {"a": 1.5}, [True]][n % 4] for n in range(400)}
+    apply(node, "s", old)
+    run(node, "group set 1 batch-items-max=100")
+    began = now()
+    apply(node, "s", dict(zip(old, [*old.values()][1:])), "--prune")
+    said = run(node, f"revert s {began} --undo --to {now()} --in-parts").err
+    check("is one write" in said, said)
+    holds(node, "s", old)
+
+    undo = f"revert s {write(node, 'rm -ry s')} --undo --in-parts"
+    apply(node, "s", {"z": 1})
+    run(node, "quota set s --keys 300")
+    check("only some parts" in run(node, undo, 8).err, "the quota stops it")
+    check_equal(json.loads(run(node, "export s --format json").out)["k000"], 0)
+    run(node, "quota rm s")
+    run(node, undo)
+    holds(node, "s", {**old, "z": 1})
 
 
 def test_an_undo_succeeds_while_typed_keys_arrive(workspace: Workspace) -> None:

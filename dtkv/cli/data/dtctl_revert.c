@@ -73,10 +73,10 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
     (void) document_revert_say_lost (revert);
     uint64_t index;
     const int rc = document_revert_send (revert, is_dry_run, &index);
-    if (rc == DTCTL_EXIT_LIMIT && index == 0) {
-        dtctl_complain ("revert: if the write is too large, add --in-parts to make several; an undo "
-                        "then cannot have a message. If a limit of your principal is the cause, "
-                        "ask an administrator to run this command");
+    if (rc == DTCTL_EXIT_LIMIT && !dtctl_args_has (&self->args, "in-parts")) {
+        dtctl_complain ("revert: if the write is too large, add --in-parts to make several. If a "
+                        "limit of your principal is the cause, ask an administrator to run this "
+                        "command");
     }
     if (rc != 0) {
         return rc;

@@ -113,7 +113,8 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
         self->options.keeps_values || document_is_types (path) || document_revert_is_rule (path);
     document_revert_change_t change = {
         s_copy (path), s_copy_state (item->has_after, &item->after, keeps_value),
-        s_copy_state (item->has_before, &item->before, true), item->after.meta.modify_index};
+        s_copy_state (item->has_before, &item->before, true), item->after.meta.modify_index,
+        dt_hash64 (item->after.value.data, item->after.value.bytes, 0)};
     if (!document_revert_rules_edit (self, &change)) {
         document_revert_change_free (&change);
         return;
@@ -491,8 +492,6 @@ document_revert_t *document_revert_new (service_caller_t *caller, document_rever
     document_revert_t *self = dt_zalloc (1, sizeof *self);
     self->caller = caller;
     self->options = options;
-    // Only a patch has a message, and only a transaction can guard the keys of one part.
-    self->options.is_in_parts &= !options.is_undo || options.message.bytes == 0;
     self->patch.message = options.message;
     return self;
 }
@@ -508,12 +507,45 @@ void document_revert_destroy (document_revert_t **self_p)
     }
 }
 
+static int s_compare_changes (const void *one, const void *other)
+{
+    const dt_bytes_t a = ((const document_revert_change_t *) one)->path,
+                     b = ((const document_revert_change_t *) other)->path;
+    return dtkv_bytes_compare (a.data, a.bytes, b.data, b.bytes);
+}
+
+// Each part of an undo is a transaction, which has no message, and must leave values that fit their types.
+// Types can come before their keys, but cannot change in step with keys that exist.
+static bool s_prepare_parts (document_revert_t *self)
+{
+    bool has_types = false, has_present = false;
+    for (size_t i = 0; i < self->count; i++) {
+        const bool is_types = document_is_types (self->changes[i].path);
+        has_types |= is_types;
+        has_present |= !is_types && self->changes[i].present.kind != DT_STATE_ABSENT;
+    }
+    if (self->patch.message.bytes > 0 || (has_types && has_present)) {
+        service_note (self->caller, "this undo is one write in spite of --in-parts, because it %s",
+                      self->patch.message.bytes > 0 ? "has a message"
+                                                    : "changes both types and keys that exist");
+        return false;
+    }
+    if (has_types) {
+        qsort (self->changes, self->count, sizeof *self->changes, s_compare_changes);
+    }
+    return true;
+}
+
 static int s_plan (document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->options.path;
     if (self->options.is_undo && self->options.is_in_parts) {
-        return s_collect (self);
+        const int rc = s_collect (self);
+        if (rc != 0 || s_prepare_parts (self)) {
+            return rc;
+        }
+        self->options.is_in_parts = false;
     }
     if (self->patch.message.bytes == 0 && !self->options.is_in_parts && !self->patch.if_unchanged) {
         const int rc = s_collect_at_once (self);

@@ -27,7 +27,8 @@ typedef struct {
     dt_state_t
         present; // It has a value only with `keeps_values`, for a rule, or for a `%types` key.
     dt_state_t earlier;
-    uint64_t modify_index; // Of the present node.
+    uint64_t modify_index; // Of the present node,
+    uint64_t hash;         // and of its value.
 } document_revert_change_t;
 
 // What the writes to undo have done. The maps are owned, and their states are for document_revert_unpack.

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/service_retry.h"
@@ -31,8 +32,7 @@ int document_revert_refuse_size (service_caller_t *caller)
 {
     return service_refuse (caller, SERVICE_TOO_BIG,
                            "nothing was written, because one write can change at most %d keys or "
-                           "%" PRIu64 " MiB; to revert in parts, use dtctl revert --in-parts "
-                           "(with --undo, without a message)",
+                           "%" PRIu64 " MiB; to revert in parts, use dtctl revert --in-parts",
                            DT_PATCH_ITEMS_MAX, caller->limits.frame_bytes_max >> 20);
 }
 
@@ -235,6 +235,42 @@ static json_t *s_find_former_marks (const document_revert_t *self)
     return marks;
 }
 
+static bool s_key_goes (const document_revert_change_t *change)
+{
+    return change->present.kind == DT_STATE_KEY && change->earlier.kind != DT_STATE_KEY &&
+           !document_is_types (change->path);
+}
+
+// A revert renames a key by a removal and a put. So the value of a secret that goes takes the mark along.
+static void s_find_moving_marks (const document_revert_t *self, json_t **marks)
+{
+    const document_revert_change_t *const end = self->changes + self->count, *change;
+    document_secrets_t present = {.lookup.caller = self->caller};
+    json_t *coming = nullptr; // For the hash of a value, a map of the new keys that get it.
+    for (change = self->changes; change < end; change++) {
+        const dt_bytes_t value = change->earlier.value;
+        if (s_key_goes (change)) {
+            document_secrets_want (&present, change->path);
+        } else if (change->present.kind != DT_STATE_KEY && value.bytes > 0) {
+            const uint64_t hash = dt_hash64 (value.data, value.bytes, 0);
+            json_t *keys = json_incref (document_map_get (coming, dt_bytes (&hash, sizeof hash)));
+            document_map_set (&keys, change->path, json_true ());
+            document_map_set (&coming, dt_bytes (&hash, sizeof hash), keys);
+        }
+    }
+    for (change = self->changes; change < end; change++) {
+        json_t *keys = document_map_get (coming, dt_bytes (&change->hash, sizeof change->hash));
+        if (json_object_size (keys) > 0 && s_key_goes (change) &&
+            document_secrets_covers (&present, change->path)) {
+            *marks = *marks ? *marks : json_object ();
+            (void) json_object_update (*marks, keys);
+            (void) json_object_clear (keys);
+        }
+    }
+    json_decref (coming);
+    document_secrets_deinit (&present);
+}
+
 // This is a write of its own, because the marks may be outside the path.
 static void s_restore_marks (const document_revert_t *self, json_t *marks)
 {
@@ -285,7 +321,7 @@ static int s_send (document_revert_t *self, uint64_t *index)
             return caller->refuse (
                 caller, SERVICE_CHANGED,
                 "the subtree kept changing while the undo was running, so nothing "
-                "was done; try again, or use dtctl revert --in-parts without a message");
+                "was done; try again, or use dtctl revert --in-parts");
         }
         rc = document_revert_plan_again (self);
         if (rc != 0) {
@@ -319,6 +355,7 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
         return 0;
     }
     json_t *marks = s_find_former_marks (self), *markers = document_revert_markers_find (self);
+    s_find_moving_marks (self, &marks);
     rc = s_send (self, index);
     if (rc != 0 && *index != 0) {
         caller->note (
