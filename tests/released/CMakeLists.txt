@@ -62,6 +62,8 @@ foreach (test IN LISTS tests)
         dt_schedule ("^${test}$" LABEL last-release)
     endif ()
 endforeach ()
+# It kills a node between two syncs, which take no time in memory.
+dt_schedule ("^released_everything_" ON_DISK)
 dt_schedule ("^released_build_" COST 1000 ALONE)
 dt_schedule ("^released_(clients|mixture|programs)_" COST 100)
 dt_schedule ("^released_programs_" BUSY) # these run four test files at a time

@@ -66,6 +66,8 @@ def copy_source(workspace: Workspace) -> str:
 def run_chosen(workspace: Workspace, mixture: str, chosen: dict[str, str], today: str) -> None:
     """Run released tests with a mixture in which the program `today` is today's."""
     source = copy_source(workspace)
+    if today == "dtctl":
+        upgrade_steps.take(source, "commands")
 
     def work(name: str) -> None:
         folder, _, stem = name.rpartition("/")
