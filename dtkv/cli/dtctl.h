@@ -111,6 +111,9 @@ int dtctl_help_everyday (void);
 // Print "dtctl: ..." on standard error.
 void dtctl_complain (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
 
+// As dtctl_target_shield, for standard output. Reports a failure, and returns an exit code.
+int dtctl_shield_output (void);
+
 // Complain about the command line and name the help. Returns DTCTL_EXIT_USAGE.
 int dtctl_usage (const dtctl_t *self, const char *format, ...)
     __attribute__ ((format (printf, 2, 3)));

@@ -9,6 +9,7 @@
 #include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/cli/text/dtctl_target.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "transport/protocol/protocol_code.h"
@@ -312,4 +313,15 @@ void dtctl_note_parts (const char *action, uint32_t parts)
         dtctl_complain ("%s: the result comes from %u groups, each read at a different moment",
                         action, parts);
     }
+}
+
+int dtctl_shield_output (void)
+{
+    const int error = dtctl_target_shield (STDOUT_FILENO);
+    if (error != 0) {
+        dtctl_complain ("nothing was written, because the output would have secrets, and all users "
+                        "can read its file (chmod: %s); run chmod o-r on it, or use a pipe",
+                        strerror (error));
+    }
+    return error ? DTCTL_EXIT_ERROR : 0;
 }

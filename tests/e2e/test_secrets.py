@@ -269,6 +269,32 @@ def test_a_mounted_directory_without_its_own_mark_is_reported(workspace):
     check_equal(script(node, "secret s.a.in; secret s.b; secret s.c; secret s").err, "")
 
 
+def test_a_file_that_gets_secrets_from_standard_output_is_closed_to_others(workspace):
+    guarded = Guarded(workspace)
+    for line in "put -p open.k 1", "put -p --secret a.b.pw hunter2", "put -p d.e.k hunter3":
+        guarded.admin(*line.split())
+    index = index_of(guarded.admin("put", "-p", "late.pw", "hunter4"))
+    for path in "d", "late.pw":
+        guarded.admin("secret", path)
+    for mode, line in (
+        (0o644, "export open --format yaml"),
+        (0o640, "export a --format yaml"),
+        (0o640, "export d.e --format json"),
+        (0o640, f"export late --format toml --at {index}"),
+        (0o640, "token new admin --ttl 1h"),
+        (0o640, "backup save -"),
+        (0o640, "snapshot save -"),
+    ):
+        file = workspace.file("out")
+        os.chmod(file, 0o644)
+        redirect = ["sh", "-c", f'"$@" > {file}', "sh", guarded.ctl, *line.split()]
+        lib.run(
+            redirect,
+            env={"HOME": guarded.home, "DTCTL_ENDPOINT": guarded.cluster.nodes[1].endpoint},
+        )
+        check_equal((os.stat(file).st_mode & 0o777, os.path.getsize(file) > 0), (mode, True), line)
+
+
 def test_parse_errors_quote_no_value(workspace):
     node = workspace.node(console=PORT)
     for line, text in (

@@ -108,7 +108,8 @@ static int s_new (dtctl_t *self, const char *principal)
                                   "create a principal with dtctl access add");
     }
     curve_key_t cluster = {0}, key;
-    int rc = dtctl_connect (self);
+    int rc = dtctl_shield_output ();
+    rc = rc ? rc : dtctl_connect (self);
     rc = rc ? rc : s_cluster_key (self, &cluster);
     if (rc != 0) {
         return rc;

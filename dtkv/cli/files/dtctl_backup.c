@@ -179,6 +179,7 @@ static int s_save_to (dtctl_t *self, const char *directory)
     }
     int rc = dtctl_key_file_take_public (self, "encrypt-to", recipients, BACKUP_RECIPIENTS_MAX,
                                          &options.recipients_count);
+    rc = rc || !is_stream || options.recipients_count > 0 ? rc : dtctl_shield_output ();
     rc = rc ? rc : dtctl_connect (self);
     if (rc != 0) {
         return rc;

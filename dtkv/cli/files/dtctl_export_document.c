@@ -1,11 +1,40 @@
 // dtctl_export_document - the command export --format, which prints a subtree as one document.
 
 #include <string.h>
+#include <unistd.h>
 
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_moment.h"
 #include "dtkv/cli/files/dtctl_load.h"
+#include "dtkv/cli/text/dtctl_target.h"
+#include "dtkv/service/tree/document_secrets.h"
 #include "dtkv/service/tree/document_stored.h"
+
+// The mark may be above the subtree, or newer than the exported moment.
+static bool s_has_secrets (dtctl_t *dtctl, const document_stored_t *stored, dt_bytes_t top,
+                           uint64_t index)
+{
+    dtctl_caller_t caller = dtctl_caller (dtctl);
+    document_secrets_t secrets = {.lookup.caller = &caller.base, .top = top};
+    if (index != 0) {
+        document_secrets_recall (&secrets, index);
+    }
+    dt_buffer_t path = {};
+    bool has = false;
+    for (int pass = 0; pass < 2; pass++) { // The first has all marks read with one request.
+        for (size_t i = 0; !has && i < stored->entries.count; i++) {
+            const dt_bytes_t key = document_whole_path (&path, top, stored->entries.items[i].path);
+            if (pass == 0) {
+                document_secrets_want (&secrets, key);
+            } else {
+                has = document_secrets_has (&secrets, key);
+            }
+        }
+    }
+    dt_buffer_deinit (&path);
+    document_secrets_deinit (&secrets);
+    return has;
+}
 
 static int s_write (dtctl_t *dtctl, const document_stored_t *stored, config_format_t format)
 {
@@ -71,6 +100,10 @@ int dtctl_export_document (dtctl_t *dtctl)
     rc = rc || !at ? rc : dtctl_choose_past (dtctl, path, DOCUMENT_PAST_SUBTREE, &index);
     dtctl_caller_t caller = dtctl_caller (dtctl);
     rc = rc ? rc : document_stored_read_at (&stored, &caller.base, path, index);
+    if (rc == 0 && dtctl_target_is_public (STDOUT_FILENO) &&
+        s_has_secrets (dtctl, &stored, path, index)) {
+        rc = dtctl_shield_output ();
+    }
     if (rc == 0) {
         rc = stored.entries.count > 0 ? s_write (dtctl, &stored, format)
                                       : dtctl_fail ("export", path, DT_NOT_FOUND, NULL);

@@ -126,6 +126,9 @@ static int s_save_as (dtctl_source_t *source, backup_fetch_t *fetch, const char 
     dtctl_t *self = source->ctl;
     s_backup_t backup = {0};
     int error = dtctl_target_open (&backup.target, name);
+    if (error == 0 && (error = dtctl_target_shield (backup.target.fd)) != 0) {
+        dtctl_target_abandon (&backup.target);
+    }
     if (error) {
         return s_fail (name, error);
     }

@@ -118,6 +118,21 @@ static int s_open_draft (dtctl_target_t *self)
     return EEXIST;
 }
 
+bool dtctl_target_is_public (int fd)
+{
+    struct stat status;
+    return fstat (fd, &status) == 0 && S_ISREG (status.st_mode) && status.st_mode & S_IROTH;
+}
+
+int dtctl_target_shield (int fd)
+{
+    struct stat status;
+    return !dtctl_target_is_public (fd) || (fstat (fd, &status) == 0 &&
+                                            fchmod (fd, status.st_mode & (S_IRWXU | S_IRWXG)) == 0)
+               ? 0
+               : errno;
+}
+
 static int s_open (dtctl_target_t *self)
 {
     int own = -1;

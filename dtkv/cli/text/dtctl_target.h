@@ -44,6 +44,12 @@ void dtctl_target_abandon (dtctl_target_t *self);
 // Is it what another descriptor writes to, such as standard output?
 bool dtctl_target_is (const dtctl_target_t *self, int fd);
 
+// Whether a descriptor is that of a file that all users can read, as after `> FILE`.
+bool dtctl_target_is_public (int fd);
+
+// In that case, take their permissions away. Call this before secrets are written.
+int dtctl_target_shield (int fd);
+
 // Have a directory's entries on the disk, so that new ones survive a power cut.
 int dtctl_target_sync_folder (const char *folder);
 
