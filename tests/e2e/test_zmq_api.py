@@ -202,7 +202,7 @@ def test_a_transaction_with_a_marker_happens_once(workspace):
     other = client(200, "POST transaction", {**request, "else": [{"do": "get", "path": "n"}]})
     check_equal((other["succeeded"], other["results"][0]["item"]["value"]), (False, b"1"))
     client(200, "POST transaction", {"once": "once/2", "once_ttl_ms": 90000, "then": [add]})
-    check_equal([i["ttl_ms"] for i in client(200, "GET keys/once/")["items"]], [600000, 90000])
+    check_equal([i["ttl_ms"] for i in client(200, "GET keys/once/")["items"]], [86400000, 90000])
     refusal = client(409, "POST transaction", {"once": "n/1", "then": [add]})
     check("marker" in refusal["hint"], refusal)
     node.ctl("group", "set", "1", "read-only=yes")

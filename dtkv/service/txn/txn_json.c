@@ -2,8 +2,6 @@
 
 #include <sodium.h>
 
-enum { ONCE_TTL_MS = 600000 };
-
 // The first operation decides. If it does not tell, the first condition does.
 static txn_spelling_t s_spelling (const json_t *root, txn_spelling_t native)
 {
@@ -42,7 +40,7 @@ static int s_hash (const char *text, size_t bytes, void *state)
 static bool s_read_once (txn_reader_t *self, json_t *root)
 {
     txn_once_t *once = &self->txn->once;
-    once->ttl_ms = ONCE_TTL_MS;
+    once->ttl_ms = TXN_MARKER_TTL_MS;
     if (!service_json_path (root, "once", &once->path, &self->problem) ||
         !service_json_number (root, "once_ttl_ms", TXN_MARKER_TTL_MS_MIN, TXN_TTL_MS_MAX,
                               &once->ttl_ms, &self->problem)) {

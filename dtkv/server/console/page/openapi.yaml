@@ -1446,7 +1446,7 @@ components:
         then: {type: array, items: {$ref: '#/components/schemas/Operation'}}
         else: {type: array, items: {$ref: '#/components/schemas/Operation'}}
         once: {type: string, description: 'The path of a new marker, which makes the transaction safe to repeat.'}
-        once_ttl_ms: {type: integer, format: int64, description: The marker's time to live. The default is ten minutes.}
+        once_ttl_ms: {type: integer, format: int64, description: The marker's time to live. The default is a day.}
     Condition:
       type: object
       description: A path, as in a URL, and one other field.
