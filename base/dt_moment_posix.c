@@ -40,7 +40,8 @@ static bool s_read_clock (const char *text, s_written_t *written)
     }
     written->ms +=
         ((parts.tm_hour * 60 + parts.tm_min) * 60 + parts.tm_sec - parts.tm_gmtoff) * 1000;
-    return text && !*text;
+    // strptime takes any two digits as the hours of an offset, and two leap seconds.
+    return text && !*text && labs (parts.tm_gmtoff) < DAY_MS / 1000 && parts.tm_sec <= 60;
 }
 
 static bool s_read_date (const char *text, s_written_t *written)

@@ -42,6 +42,8 @@ static const s_case_t s_refused[] = {
     {WINTER, "1402", .expected = "expected"},
     {WINTER, "2:02 pm", .expected = "expected"},
     {WINTER, "2026-02-30 10:00", .expected = "expected"},
+    {WINTER, "2026-02-03T10:00:00+99:00", .expected = "expected"},
+    {WINTER, "2026-02-03T10:00:61Z", .expected = "expected"},
     {WINTER, "", .expected = "expected"},
     {WINTER, "99999d ago", .expected = "1970"},
 };

@@ -47,6 +47,13 @@ def test_listings_give_a_mount_points_group_also_as_its_value(workspace: Workspa
         check_equal(fields, ["mount point", 2, {"text": "2"}, 1])
 
 
+def test_a_limit_of_zero_is_refused(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    node.ctl("put", "-p", "a.k", "1")
+    for route in "keys/a/", "log/a/", "history/a/k", "sessions", "locks/", "topics/":
+        check("at least 1" in Api(node)(400, f"GET {route}?limit=0")["detail"], route)
+
+
 def test_a_temporary_key_is_renewed_and_expires(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2", console=PORT)
     node.ctl("mount", "far", "2")

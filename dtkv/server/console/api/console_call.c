@@ -176,12 +176,16 @@ bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *pa
             console_invalid (self, "%s has invalid percent-encoding; " SERVICE_PATH_ADVICE, name));
 }
 
+bool console_call_limit_to (console_call_t *self, uint64_t max, uint64_t *limit)
+{
+    return console_call_number (self, "limit", max, limit) &&
+           (*limit > 0 || console_invalid (self, "limit must be at least 1"));
+}
+
 bool console_call_limit (console_call_t *self, uint64_t *limit)
 {
     *limit = 100;
-    bool good = console_call_number (self, "limit", 1000, limit);
-    *limit = *limit ? *limit : 1;
-    return good;
+    return console_call_limit_to (self, 1000, limit);
 }
 
 bool console_call_json (console_call_t *self, size_t flags, json_t **body)

@@ -191,6 +191,9 @@ bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *pa
 // How many items a list is to have, 1 to 1000; 100 if the address does not say.
 bool console_call_limit (console_call_t *self, uint64_t *limit);
 
+// The same with another maximum. *limit has the default.
+bool console_call_limit_to (console_call_t *self, uint64_t max, uint64_t *limit);
+
 // The body as JSON, which *body owns. `flags` are added to those for json_loadb.
 bool console_call_json (console_call_t *self, size_t flags, json_t **body);
 

@@ -184,10 +184,9 @@ void console_history (console_call_t *call)
     s_history_t self = {.call = call, .limit = ITEMS_PRESET, .complete = true};
     if (!console_call_allows (call, parameters) ||
         !console_call_flag (call, "reveal", &self.reveals) ||
-        !console_call_number (call, "limit", ITEMS_MAX, &self.limit)) {
+        !console_call_limit_to (call, ITEMS_MAX, &self.limit)) {
         return;
     }
-    self.limit = self.limit ? self.limit : 1;
     const dt_call_options_t options = {.flags = DT_META};
     dt_result_t *result = NULL;
     dt_node_t node = {0};

@@ -374,11 +374,10 @@ void console_list (console_call_t *self)
         console_call_flag (self, "reveal", &query.reveals) &&
         console_call_flag (self, "count", &count) && console_items_choose (&query.form, self) &&
         console_call_flag (self, "numeric", &numeric) &&
-        console_call_number (self, "limit", ITEMS_MAX, &query.limit) &&
+        console_call_limit_to (self, ITEMS_MAX, &query.limit) &&
         console_call_place (self, "after", &query.after) && s_split_after (self, &query) &&
         console_call_text (self, query.finds ? "find" : "match", &query.match) &&
         s_take_at (self, &query, numeric)) {
-        query.limit = query.limit ? query.limit : 1;
         if (query.finds && console_call_has (self, "match")) {
             console_invalid (self, "give only one of find and match");
         } else if (count && query.match.bytes > 0) {

@@ -220,7 +220,7 @@ void console_messages_get (console_call_t *call)
 {
     s_reading_t self = {.read.bytes_max = PAGE_BYTES};
     uint64_t limit = PAGE_ITEMS, wait_ms = 0;
-    if (!console_call_number (call, "limit", PAGE_ITEMS_MAX, &limit) ||
+    if (!console_call_limit_to (call, PAGE_ITEMS_MAX, &limit) ||
         !console_call_number (call, "wait_ms", PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
         !console_call_id (call, "topic_id", &self.read.topic_id) ||
         !console_items_choose (&self.items, call)) {
@@ -228,10 +228,6 @@ void console_messages_get (console_call_t *call)
     }
     call->persists = wait_ms > 0;
     if (!s_read_start (call, &self.read)) {
-        return;
-    }
-    if (limit == 0) {
-        console_invalid (call, "limit must be at least 1");
         return;
     }
     self.read.items_max = (uint32_t) limit;

@@ -65,7 +65,7 @@ void console_slow (console_call_t *call)
     static const char *const parameters[] = {"limit", NULL};
     uint64_t limit = ITEMS_PRESET;
     if (!console_call_allows (call, parameters) ||
-        !console_call_number (call, "limit", ITEMS_MAX, &limit)) {
+        !console_call_limit_to (call, ITEMS_MAX, &limit)) {
         return;
     }
     const console_asker_t asker = console_call_asker (call);
