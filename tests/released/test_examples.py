@@ -116,6 +116,8 @@ def test_the_examples_in_c_compile_and_run(workspace: Workspace) -> None:
     example = pathlib.Path(release.SOURCE, "dtkv/client/example.c").read_text("utf-8")
     example = example.replace('#include "dtkv/client/', '#include "')  # As they are installed.
     run([_compile(workspace, install, "example", example), node.endpoint])
+    example = pathlib.Path(ROOT, "dtkv/client/example.c").read_text("utf-8")
+    run([_compile(workspace, install, "todays_example", example), node.endpoint])
     _run_pieces(workspace, install, node)
 
 
