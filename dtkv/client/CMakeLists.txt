@@ -58,6 +58,7 @@ set_target_properties (dongting_client PROPERTIES
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR})
 
 dt_program (dt_client_example SOURCES example.c LINK dt_client)
+target_include_directories (dt_client_example PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 
 set (DT_CLIENT_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/dongting-client)
 configure_file (dongting-client.pc.in dongting-client.pc @ONLY)

@@ -5,7 +5,7 @@
 #include <semaphore.h>
 #include <stdio.h>
 
-#include "dt_client.h"
+#include <dt_client.h>
 
 static int s_report (const char *what, int code)
 {
