@@ -20,6 +20,7 @@ CORRECTED: dict[str, tuple[tuple[str, str, str], ...]] = {
         ),
     ),
     "dtd": (
+        ("zmq_api", "[600000, 90000]", "[86400000, 90000]"),  # A marker now stays for a day.
         (  # The manual allows new fields in responses.
             "http_openapi",
             "import lib\n",
